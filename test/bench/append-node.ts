@@ -25,7 +25,7 @@ export class NodeAppender implements Appender {
     const tips = new LogTips(fastTreeHash, nodeHeadVerifier, store.log, { allows: () => true });
     const signer = signerFromKey(secret);
     this.#store = store;
-    this.#writer = new Writer(signer, fastTreeHash, tips, new HybridClock(), maxQueueBytes);
+    this.#writer = new Writer(signer, tips, new HybridClock(), maxQueueBytes);
     this.#pipeline = new CommitPipeline(this.#writer, signer.origin);
   }
 

@@ -67,6 +67,7 @@ export class CommitPipeline {
    */
   next(wallMs: number, mayWrite: boolean): { commitId: number; segments: readonly CheckedSegment[] } | undefined {
     if (this.#inFlight.length >= maxInFlight || this.#mayGrow()) return undefined;
+    if (this.#staged.length === 0 && this.#writer.queueBytes === 0) return undefined;
     const foreign = this.#takeStaged();
     const { segments: own, placed } = mayWrite ? this.#writer.write(wallMs, maxCommitBytes) : nothingWritten;
     const segments = [...foreign, ...own];

@@ -5,7 +5,7 @@ import { peaks } from '@grapevine/shared/merkle/geometry.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import { damaged } from '../store/damage.ts';
 import type { CheckedSegment, NodeRun } from '../store/log-store.ts';
-import { checkSegmentContent, type Segment } from '../wire/segment.ts';
+import { checkSegmentContent, leavesOf, type Segment } from '../wire/segment.ts';
 import type { ErasureGuard } from './erasure-guard.ts';
 import type { LogReader } from './ports.ts';
 
@@ -58,10 +58,7 @@ export class LogTips {
     if (segment.firstSeq < size) return { kind: 'refused', reason: 'overlap' };
     const content = checkSegmentContent(segment);
     if (content === undefined) return { kind: 'refused', reason: 'bad-content' };
-    const { frontier, leafHashes, nodes } = this.grow(
-      segment.origin,
-      segment.records.map((record) => this.#leafOf(record)),
-    );
+    const { frontier, leafHashes, nodes } = this.grow(segment.origin, segment.records);
     if (!equalBytes(frontier.root(), segment.head.root)) return { kind: 'refused', reason: 'bad-root' };
     if (!this.#verifier.verify(segment.head)) return { kind: 'refused', reason: 'bad-signature' };
     if (!this.#erasures.allows(segment, sender)) return { kind: 'withheld' };
@@ -69,16 +66,10 @@ export class LogTips {
     return { kind: 'extended', checked: { segment, entries: content, leafHashes, nodes } };
   }
 
-  /** Returns the tree of `origin` with more leaves. It takes effect with `advance`. */
-  grow(
-    origin: string,
-    leaves: readonly Uint8Array[],
-  ): { frontier: Frontier; leafHashes: Uint8Array; nodes: NodeRun[] } {
+  /** Returns the tree of `origin` with more records. It takes effect with `advance`. */
+  grow(origin: string, records: Segment['records']): { frontier: Frontier; leafHashes: Uint8Array; nodes: NodeRun[] } {
     const frontier = this.#tips.get(origin)?.clone() ?? new Frontier(this.#hash);
-    const leafHashes = new Uint8Array(leaves.length * 32);
-    leaves.forEach((leaf, i) => {
-      leafHashes.set(leaf, i * 32);
-    });
+    const leafHashes = leavesOf(this.#hash, records);
     const nodes: NodeRun[] = [];
     frontier.append(leafHashes, (level, first, hashes) => nodes.push({ level, first, hashes }));
     return { frontier, leafHashes, nodes };
@@ -113,9 +104,5 @@ export class LogTips {
     if (equalBytes(frontier.root(), head.root)) return frontier;
     // Continuing from here would fork the node's own log and reject valid segments of others.
     throw damaged(`The stored tree of ${head.origin} does not match its head.`, { origin: head.origin });
-  }
-
-  #leafOf(record: Segment['records'][number]): Uint8Array {
-    return record.kind === 'entry' ? this.#hash.leaf(record.bytes) : record.leafHash;
   }
 }

@@ -41,7 +41,7 @@ export class TestOrigin {
 
   constructor(seed: number, queueBytes = 64 * 1024 * 1024) {
     this.signer = signerFromKey(new SeededRandom(seed).bytes(32));
-    this.writer = new Writer(this.signer, fastTreeHash, this.tips, new HybridClock(), queueBytes);
+    this.writer = new Writer(this.signer, this.tips, new HybridClock(), queueBytes);
   }
 
   /** Returns segments with these drafts, published together. */

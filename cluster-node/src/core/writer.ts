@@ -1,7 +1,7 @@
+import { toHex } from '@grapevine/shared/log/bytes.ts';
 import { type Entry, encodeEntries } from '@grapevine/shared/log/entry.ts';
 import { type HeadSigner, headBytes } from '@grapevine/shared/log/head.ts';
-import { type HybridClock, hlcToHex } from '@grapevine/shared/log/hlc.ts';
-import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
+import { type HybridClock, hlcsToHex } from '@grapevine/shared/log/hlc.ts';
 import type { CheckedSegment } from '../store/log-store.ts';
 import { encodeSegment, maxSegmentRecords, type SegmentRecord } from '../wire/segment.ts';
 import type { LogTips } from './log-tips.ts';
@@ -48,11 +48,13 @@ export interface PlacedPublish extends Omit<Publish, 'drafts'> {
 const segmentBytes = 64 * 1024;
 /** Upper bound for everything in an entry except its body and texts. */
 const entryOverheadBytes = 64;
+const idDigits = 64;
+const hlcDigits = 16;
 
 /** Returns the size for which `draft` counts in queues and segments. It is slightly more than its encoding takes. */
 export function draftBytes(draft: EntryDraft): number {
   let size = entryOverheadBytes + draft.body.length + draft.topic.length + 3 * draft.author.length;
-  for (const [name, value] of Object.entries(draft.headers)) size += 4 + name.length + 3 * value.length;
+  for (const name in draft.headers) size += 4 + name.length + 3 * (draft.headers[name]?.length ?? 0);
   return size + 3 * ((draft.key?.length ?? 0) + (draft.idempotencyKey?.length ?? 0) + draft.contentType.length);
 }
 
@@ -62,16 +64,14 @@ export function draftBytes(draft: EntryDraft): number {
  */
 export class Writer {
   readonly #signer: HeadSigner;
-  readonly #hash: TreeHash;
   readonly #tips: LogTips;
   readonly #clock: HybridClock;
   readonly #maxQueueBytes: number;
   #queue: { readonly publish: Publish; readonly size: number }[] = [];
   #queueBytes = 0;
 
-  constructor(signer: HeadSigner, hash: TreeHash, tips: LogTips, clock: HybridClock, maxQueueBytes: number) {
+  constructor(signer: HeadSigner, tips: LogTips, clock: HybridClock, maxQueueBytes: number) {
     this.#signer = signer;
-    this.#hash = hash;
     this.#tips = tips;
     this.#clock = clock;
     this.#maxQueueBytes = maxQueueBytes;
@@ -104,13 +104,8 @@ export class Writer {
    */
   write(wallMs: number, maxBytes: number): { segments: CheckedSegment[]; placed: PlacedPublish[] } {
     const taken = this.#dequeue(maxBytes);
-    const segments: CheckedSegment[] = [];
     const placements: Placement[] = [];
-    const drafts: EntryDraft[] = [];
-    for (const publish of taken) for (const draft of publish.drafts) drafts.push(draft);
-    for (const group of groupForSegments(drafts)) {
-      segments.push(this.#signSegment(group, wallMs, placements));
-    }
+    const segments = groupForSegments(taken).map((group) => this.#signSegment(group, wallMs, placements));
     let at = 0;
     // Naming the members is several times faster than copying all but one.
     const placed = taken.map(({ ticket, drafts, acks, deadlineMs, isRecord }): PlacedPublish => {
@@ -139,37 +134,48 @@ export class Writer {
     const { origin, publicKey } = this.#signer;
     const firstSeq = this.#tips.size(origin);
     const firstHlc = this.#clock.tick(wallMs, drafts.length);
-    const entries = drafts.map(
-      (draft, i): Entry => ({ ...draft, origin, seq: firstSeq + i, hlc: firstHlc + BigInt(i) }),
-    );
-    const encoded = encodeEntries(entries);
-    const records = encoded.map((bytes): SegmentRecord => ({ kind: 'entry', bytes }));
-    const leaves = encoded.map((bytes) => this.#hash.leaf(bytes));
-    const { frontier, leafHashes, nodes } = this.#tips.grow(origin, leaves);
+    let hlc = firstHlc;
+    const entries = drafts.map((draft, i) => entryOf(draft, origin, firstSeq + i, hlc++));
+    const records = encodeEntries(entries).map((bytes): SegmentRecord => ({ kind: 'entry', bytes }));
+    const { frontier, leafHashes, nodes } = this.#tips.grow(origin, records);
     const size = frontier.size;
     const head = { origin, size, root: frontier.root(), hlc: firstHlc + BigInt(drafts.length - 1) };
     const signed = { ...head, publicKey, signature: this.#signer.sign(headBytes(head)) };
     const segment = { origin, firstSeq, head: signed, records };
     this.#tips.advance(origin, frontier);
-    entries.forEach((entry, i) => {
-      placements.push({ id: (leaves[i] ?? leafHashes).toHex(), seq: entry.seq, hlc: hlcToHex(entry.hlc) });
-    });
+    const ids = toHex(leafHashes);
+    const hlcs = hlcsToHex(firstHlc, drafts.length);
+    for (let i = 0; i < drafts.length; i++) {
+      const id = ids.slice(i * idDigits, (i + 1) * idDigits);
+      placements.push({ id, seq: firstSeq + i, hlc: hlcs.slice(i * hlcDigits, (i + 1) * hlcDigits) });
+    }
     return { segment: { ...segment, bytes: encodeSegment(segment) }, entries, leafHashes, nodes };
   }
 }
 
+function entryOf(draft: EntryDraft, origin: string, seq: number, hlc: bigint): Entry {
+  const { topic, author, contentType, headers, body, key, idempotencyKey } = draft;
+  // Code that reads entries is faster if these have the same members, in the same order, as decoded ones.
+  const entry = { origin, seq, hlc, topic, author, contentType, headers, body };
+  return key === undefined && idempotencyKey === undefined ? entry : { ...entry, ...draft };
+}
+
 /** Divides drafts into groups that make one segment each. */
-function* groupForSegments(drafts: readonly EntryDraft[]): Generator<readonly EntryDraft[]> {
-  let start = 0;
+function groupForSegments(publishes: readonly Publish[]): EntryDraft[][] {
+  const groups: EntryDraft[][] = [];
+  let group: EntryDraft[] | undefined;
   let bytes = 0;
-  for (const [i, draft] of drafts.entries()) {
-    const size = draftBytes(draft);
-    if (i > start && (bytes + size > segmentBytes || i - start === maxSegmentRecords)) {
-      yield drafts.slice(start, i);
-      start = i;
-      bytes = 0;
+  for (const { drafts } of publishes) {
+    for (const draft of drafts) {
+      const size = draftBytes(draft);
+      if (group === undefined || bytes + size > segmentBytes || group.length === maxSegmentRecords) {
+        group = [];
+        groups.push(group);
+        bytes = 0;
+      }
+      group.push(draft);
+      bytes += size;
     }
-    bytes += size;
   }
-  if (start < drafts.length) yield drafts.slice(start);
+  return groups;
 }

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nobleTreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import { fastTreeHash } from './fast-tree-hash.ts';
-import { maxPairs } from './pair-hash/four-lanes.ts';
+import { maxLeafBytes } from './four-lanes/leaf-lanes.ts';
+import { maxPairs } from './four-lanes/pair-lanes.ts';
 
 const bytes = (length: number): Uint8Array => Uint8Array.from({ length }, (_, i) => (i * 31 + length) % 251);
 const plain = (hash: Uint8Array): Uint8Array => new Uint8Array(hash);
@@ -10,6 +11,22 @@ const plain = (hash: Uint8Array): Uint8Array => new Uint8Array(hash);
 test('leaves have the same hashes as in a browser, for lengths around the threshold between the two methods', () => {
   for (const length of [0, 1, 63, 64, 350, 16_383, 16_384, 16_385, 1_048_576]) {
     assert.deepEqual(plain(fastTreeHash.leaf(bytes(length))), nobleTreeHash.leaf(bytes(length)), `${length} bytes`);
+  }
+});
+
+test('leaves in a run have the same hashes as in a browser, for every length, in every lane and beside leaves of other lengths', () => {
+  for (let length = 0; length <= maxLeafBytes + 2; length++) {
+    const lengths = [length, (length * 7) % 900, length, 2_000, (length * 13) % 130, 5, length, 0, length];
+    const items = lengths.map(bytes);
+    assert.deepEqual(plain(fastTreeHash.leaves(items)), nobleTreeHash.leaves(items), `${lengths} bytes`);
+  }
+});
+
+test('a run can have any number of leaves', () => {
+  for (const count of [0, 1, 2, 3, 4, 5, 128, 129, 256]) {
+    const items = Array.from({ length: count }, (_, i) => bytes(300 + i));
+    const expected = plain(Buffer.concat(items.map(nobleTreeHash.leaf)));
+    assert.deepEqual(plain(fastTreeHash.leaves(items)), expected, `${count} leaves`);
   }
 });
 

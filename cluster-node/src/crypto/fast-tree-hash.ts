@@ -7,12 +7,15 @@
  * - OpenSSL through node:ffi: 0.65, because the call costs more than the hash
  * - four inner nodes at once in vectors: 0.14 each
  *
- * So runs of inner nodes are hashed in vectors, and single hashes with `crypto.hash`. Creating a Buffer costs more than a
- * hash, so many hashes share one.
+ * So runs of inner nodes and of short leaves are hashed in vectors, and single hashes with `crypto.hash`.
  */
 import { createHash, hash } from 'node:crypto';
+import { pooledBytes } from '@grapevine/shared/log/pooled-bytes.ts';
 import { hashLength, type TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
-import { fourLanes, lanes, maxPairs } from './pair-hash/four-lanes.ts';
+import { wordsOf } from '@grapevine/shared/merkle/words.ts';
+import { LeafLanes, maxLeafBytes } from './four-lanes/leaf-lanes.ts';
+import { maxPairs, pairLanes } from './four-lanes/pair-lanes.ts';
+import { lanes } from './four-lanes/sha256-code.ts';
 
 /**
  * With the length given, Node does not have to check whether the algorithm needs one. That saves a tenth of a short hash.
@@ -25,12 +28,8 @@ const copiedLeafBytes = 16_384;
 /** Not a Buffer: creating a view of one takes twice as long. */
 const leafInput = new Uint8Array(1 + copiedLeafBytes);
 
-/** As much as Node's own pool for small buffers. One hash that is kept keeps all of this memory allocated. */
-const sharedBytes = 65_536;
-let shared = Buffer.allocUnsafeSlow(sharedBytes);
-let used = 0;
-
-const { pairs, run } = fourLanes();
+const { pairs, run } = pairLanes();
+const leafLanes = new LeafLanes();
 
 const nodeInput = Buffer.alloc(1 + 2 * hashLength, 1);
 
@@ -42,13 +41,23 @@ export const fastTreeHash: TreeHash = {
     leafInput.set(data, 1);
     return hashOf(leafInput.subarray(0, 1 + data.length));
   },
+  leaves(items) {
+    const hashes = pooledBytes(items.length * hashLength);
+    const words = wordsOf(hashes);
+    items.forEach((data, i) => {
+      if (items.length > 1 && data.length <= maxLeafBytes) leafLanes.add(data, words, i);
+      else hashes.set(fastTreeHash.leaf(data), i * hashLength);
+    });
+    leafLanes.flush(words);
+    return hashes;
+  },
   node(left, right) {
     nodeInput.set(left, 1);
     nodeInput.set(right, 1 + hashLength);
     return hashOf(nodeInput);
   },
   parents(children) {
-    const parents = reserve(children.length / 2);
+    const parents = pooledBytes(children.length / 2);
     for (let at = 0; at < children.length; at += maxPairs * 2 * hashLength) {
       const some = children.subarray(at, at + maxPairs * 2 * hashLength);
       pairs.set(some);
@@ -61,19 +70,8 @@ export const fastTreeHash: TreeHash = {
 };
 
 function hashOf(input: Uint8Array): Uint8Array {
-  const bytes = reserve(hashLength);
-  shared.write(hash('sha256', input, output), bytes.byteOffset, hashLength, 'latin1');
-  return bytes;
-}
-
-/** Reserves bytes for a result. Returns a Uint8Array, because creating a Buffer takes twice as long. */
-function reserve(length: number): Uint8Array {
-  if (length > sharedBytes) return new Uint8Array(length);
-  if (used + length > sharedBytes) {
-    shared = Buffer.allocUnsafeSlow(sharedBytes);
-    used = 0;
-  }
-  const bytes = new Uint8Array(shared.buffer, used, length);
-  used += length;
+  const bytes = pooledBytes(hashLength);
+  const text = hash('sha256', input, output);
+  for (let i = 0; i < hashLength; i++) bytes[i] = text.charCodeAt(i);
   return bytes;
 }

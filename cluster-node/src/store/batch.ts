@@ -64,8 +64,10 @@ export class Batch implements KeyValueReader {
     this.#base = base;
   }
 
-  *changes(): Generator<Change> {
-    for (const ofTable of this.#changes.values()) yield* ofTable.values();
+  changes(): Change[] {
+    const all: Change[] = [];
+    for (const ofTable of this.#changes.values()) for (const change of ofTable.values()) all.push(change);
+    return all;
   }
 
   changesTo(table: Table): Iterable<Change> {

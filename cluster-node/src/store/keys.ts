@@ -18,7 +18,7 @@
  * retention                                          → see retention/progress.ts
  * ```
  */
-import { ByteReader, ByteWriter, fromHex, toHex } from '@grapevine/shared/log/bytes.ts';
+import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/log/bytes.ts';
 import type { KeyRange } from './key-value.ts';
 
 /** Greater than every key: no key starts with so many 0xff bytes. */
@@ -37,7 +37,9 @@ export function metaKey(name: string): Uint8Array {
 }
 
 export function originKey(origin: string): Uint8Array {
-  return fromHex(origin);
+  writer.reset();
+  writer.hex(origin);
+  return writer.finishPooled();
 }
 
 export function ordinalKey(ordinal: number): Uint8Array {
@@ -49,7 +51,7 @@ export function seqKey(origin: string, seq: number): Uint8Array {
   writer.reset();
   writer.hex(origin);
   writer.u48(seq);
-  return writer.finish();
+  return writer.finishPooled();
 }
 
 export function seqOfKey(key: Uint8Array): number {
@@ -71,7 +73,7 @@ export function tileKey(origin: string, group: number, tile: number): Uint8Array
   writer.hex(origin);
   writer.u8(group);
   writer.u48(tile);
-  return writer.finish();
+  return writer.finishPooled();
 }
 
 export function tileOfKey(key: Uint8Array): { readonly group: number; readonly tile: number } {
@@ -103,7 +105,7 @@ export function postingKey(topic: string, { hlc, origin, firstSeq }: PostingPlac
   writePostingPrefix(topic, hlc);
   writer.hex(origin);
   writer.u48(firstSeq);
-  return writer.finish();
+  return writer.finishPooled();
 }
 
 export function postingOfKey(key: Uint8Array): PostingPlace {
@@ -126,7 +128,7 @@ export function chunkKey(index: number, run: number, number: number): Uint8Array
   writer.u8(index);
   writer.u32(run);
   writer.u32(number);
-  return writer.finish();
+  return writer.finishPooled();
 }
 
 /** The smallest key greater than `key`. */
@@ -146,12 +148,12 @@ export function afterPrefix(prefix: Uint8Array): Uint8Array {
 function postingPrefix(topic: string, hlc: bigint): Uint8Array {
   writer.reset();
   writePostingPrefix(topic, hlc);
-  return writer.finish();
+  return writer.finishPooled();
 }
 
 /** Topics never contain a byte 0, so the postings of different topics do not mix. */
 function writePostingPrefix(topic: string, hlc: bigint): void {
-  writer.bytes(textEncoder.encode(topic));
+  writer.utf8(topic);
   writer.u8(0);
   writer.u64(hlc);
 }

@@ -59,7 +59,7 @@ export class IndexedLogStore implements LogStore {
         return () => {
           headsFlushed();
           this.#indexes.settle(flushes, data);
-          this.views.announce(batch.changes());
+          this.views.announce(batch.changesTo('topics'));
         };
       },
       startOver: () => {
@@ -110,7 +110,7 @@ export class IndexedLogStore implements LogStore {
       const { flushes } = this.#indexes;
       try {
         const result = change(own, this.#indexes);
-        const changes = [...own.changes()];
+        const changes = own.changes();
         for (const one of changes) batch.add(one);
         return () => {
           for (const { table, key } of changes) if (table === 'segments') this.#segments.forget(key);
@@ -171,7 +171,7 @@ export class IndexedLogStore implements LogStore {
     const own = new Batch(batch);
     const isRequested = (id: string): boolean => this.erasures.isRequested(id);
     eraseAtOnce({ batch: own, indexes: this.#indexes, hash: this.#hash, isRequested }, segments);
-    const changes = [...own.changes()];
+    const changes = own.changes();
     for (const change of changes) batch.add(change);
     return changes.flatMap(({ table, key }) => (table === 'segments' ? [key] : []));
   }
@@ -204,7 +204,7 @@ export class IndexedLogStore implements LogStore {
   }
 }
 
-/** Returns an error text if `segments` leave a error or overlap (invariant L3). */
+/** Returns an error text if `segments` leave a gap or overlap (invariant L3). */
 function gapError(batch: Batch, segments: readonly CheckedSegment[]): string | undefined {
   const sizes = new Map<string, number>();
   for (const { segment } of segments) {

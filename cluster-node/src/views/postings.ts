@@ -7,6 +7,7 @@
  * ticks, so the two orders differ only within such a window. Reading in topic order merges the postings in the window.
  */
 import { ByteReader } from '@grapevine/shared/log/bytes.ts';
+import { pooledBytes } from '@grapevine/shared/log/pooled-bytes.ts';
 import { readStored } from '../store/damage.ts';
 import type { KeyRange, KeyValueReader } from '../store/key-value.ts';
 import { type PostingPlace, postingOfKey, postingsBetween } from '../store/keys.ts';
@@ -88,8 +89,11 @@ export function postedBytes(posting: Uint8Array): number {
   return readStored('Posting', () => new ByteReader(posting).u32());
 }
 
-export function encodePosting(bytes: number, records: Iterable<number>): Uint8Array {
-  return Uint8Array.of(bytes >>> 24, bytes >>> 16, bytes >>> 8, bytes, ...records);
+export function encodePosting(bytes: number, records: ArrayLike<number>): Uint8Array {
+  const posting = pooledBytes(4 + records.length);
+  for (let i = 0; i < 4; i++) posting[i] = bytes >>> (24 - 8 * i);
+  posting.set(records, 4);
+  return posting;
 }
 
 function* messagesOf({ hlc, origin, firstSeq }: PostingPlace, posting: Uint8Array): Generator<PostedMessage> {

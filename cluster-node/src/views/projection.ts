@@ -31,8 +31,9 @@ import { addToState, removeFromState } from './topic-state.ts';
 export function projectSegment(batch: Batch, indexes: Indexes, checked: CheckedSegment, ordinal: number): void {
   const { segment, entries, leafHashes } = checked;
   const postings = new Map<string, Posting>();
+  const { buffer, byteOffset } = leafHashes;
   entries.forEach((entry, i) => {
-    const id = leafHashes.subarray(i * hashLength, (i + 1) * hashLength);
+    const id = new Uint8Array(buffer, byteOffset + i * hashLength, hashLength);
     indexes.ids.add(id, { ordinal, seq: segment.firstSeq + i });
     if (entry === undefined || !showEntry(batch, indexes, entry, ordinal)) return;
     postingOf(postings, entry.topic).add(i, id, entryLength(segment, entry.seq));

@@ -45,7 +45,7 @@ export class StoredHeads {
 
   /** Notes the changes of a transaction before it is written. Returns a callback to run once it is flushed. */
   changing(batch: Batch): () => void {
-    const origins = Array.from(batch.changesTo('heads'), ({ key }) => toHex(key));
+    const origins = [...batch.changesTo('heads')].map(({ key }) => toHex(key));
     for (const origin of origins) this.#changing.set(origin, (this.#changing.get(origin) ?? 0) + 1);
     return () => {
       this.#refresh();

@@ -84,35 +84,37 @@ export function removeFromPosting(batch: Batch, topic: string, place: PostingPla
   if (left.length + posting.records.length !== records.length) return false;
   if (left.length === 0) batch.delete('postings', key);
   else batch.put('postings', key, encodePosting(postedBytes(posted) - posting.bytes, left));
-  const before = readTopic(batch, topic);
+  const totalsKey = topicKey(topic);
+  const before = readTopic(batch, topic, totalsKey);
   const digest = before.digest.slice();
   subtractFromDigest(digest, posting.digest);
   const count = before.count - posting.records.length;
   const newest = place.hlc + BigInt(posting.records.at(-1) ?? 0);
   const lastHlc = newest === before.lastHlc ? newestHlc(batch, topic) : before.lastHlc;
-  writeTopic(batch, topic, { count, bytes: before.bytes - posting.bytes, digest, lastHlc });
+  writeTopic(batch, totalsKey, { count, bytes: before.bytes - posting.bytes, digest, lastHlc });
   return true;
 }
 
 function countIn(batch: Batch, topic: string, place: PostingPlace, posting: Posting): void {
-  const before = readTopic(batch, topic);
+  const totalsKey = topicKey(topic);
+  const before = readTopic(batch, topic, totalsKey);
   const digest = before.digest.slice();
   addToDigest(digest, posting.digest);
   const newest = place.hlc + BigInt(posting.records.at(-1) ?? 0);
   const lastHlc = newest > before.lastHlc ? newest : before.lastHlc;
   const count = before.count + posting.records.length;
-  writeTopic(batch, topic, { count, bytes: before.bytes + posting.bytes, digest, lastHlc });
+  writeTopic(batch, totalsKey, { count, bytes: before.bytes + posting.bytes, digest, lastHlc });
 }
 
-function readTopic(batch: Batch, topic: string): TopicRecord {
-  const bytes = batch.get('topics', topicKey(topic));
+function readTopic(batch: Batch, topic: string, key: Uint8Array): TopicRecord {
+  const bytes = batch.get('topics', key);
   return bytes === undefined ? emptyTopic : decodeTopicRecord(topic, bytes);
 }
 
 /**
  * Deletes the record of a topic without visible messages, so that it equals that of a node where the topic never had any.
  */
-function writeTopic(batch: Batch, topic: string, record: TopicRecord): void {
-  if (record.count === 0) batch.delete('topics', topicKey(topic));
-  else batch.put('topics', topicKey(topic), encodeTopicRecord(record));
+function writeTopic(batch: Batch, key: Uint8Array, record: TopicRecord): void {
+  if (record.count === 0) batch.delete('topics', key);
+  else batch.put('topics', key, encodeTopicRecord(record));
 }

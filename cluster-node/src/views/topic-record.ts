@@ -28,7 +28,7 @@ export function encodeTopicRecord({ count, bytes, digest, lastHlc }: TopicRecord
   writer.u48(bytes);
   writer.bytes(digest);
   writer.u64(lastHlc);
-  return writer.finish();
+  return writer.finishPooled();
 }
 
 export function decodeTopicRecord(name: string, bytes: Uint8Array): TopicRecord {

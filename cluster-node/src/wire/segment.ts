@@ -53,6 +53,7 @@ const signatureBytes = 64;
 const countAt = 1 + originLength + 6;
 const headerBytes = countAt + 2 + (6 + hashBytes + 8 + publicKeyBytes + signatureBytes);
 const entryHeaderBytes = 1 + 4;
+const noBytes = new Uint8Array(0);
 
 /** Size of a segment with one erased record. Entries take more. */
 export const minSegmentBytes = headerBytes + 1 + hashBytes;
@@ -126,6 +127,15 @@ export function entryLength({ firstSeq, records }: Segment, seq: number): number
 /** The leaf hash of a record. It is computed for entries, and not verified for others. */
 export function leafOf(hash: Pick<TreeHash, 'leaf'>, record: SegmentRecord): Uint8Array {
   return record.kind === 'entry' ? hash.leaf(record.bytes) : record.leafHash;
+}
+
+/** Returns `leafOf` each record, concatenated. Faster than hashing them one by one. */
+export function leavesOf(hash: Pick<TreeHash, 'leaves'>, records: readonly SegmentRecord[]): Uint8Array {
+  const leaves = hash.leaves(records.map((record) => (record.kind === 'entry' ? record.bytes : noBytes)));
+  records.forEach((record, i) => {
+    if (record.kind !== 'entry') leaves.set(record.leafHash, i * hashBytes);
+  });
+  return leaves;
 }
 
 /** Clock value of a segment's first record. */

@@ -1,8 +1,9 @@
 /** Reads and writes big-endian fields with bounds checks. All formats on disk and on the wire use it. */
 import { DecodeError } from './decode-error.ts';
+import { pooledBytes } from './pooled-bytes.ts';
 
 const two32 = 0x1_0000_0000;
-/** Characters up to which a loop encodes text faster than `TextEncoder`. */
+/** Length up to which a loop is faster than `TextEncoder` or `set`. */
 const maxLoopedLength = 32;
 const u48Max = 0xffff_ffff_ffff;
 const scratch = new DataView(new ArrayBuffer(8));
@@ -216,7 +217,7 @@ export class ByteWriter {
   text8(text: string): void {
     this.u8(0);
     const at = this.#length;
-    this.#utf8(text);
+    this.utf8(text);
     requireField(this.#length - at, 0xff);
     this.#buffer[at - 1] = this.#length - at;
   }
@@ -225,7 +226,7 @@ export class ByteWriter {
   text16(text: string): void {
     this.u16(0);
     const at = this.#length;
-    this.#utf8(text);
+    this.utf8(text);
     requireField(this.#length - at, 0xffff);
     this.#put16(at - 2, this.#length - at);
   }
@@ -235,12 +236,21 @@ export class ByteWriter {
     return this.#buffer.slice(0, this.#length);
   }
 
+  /** Like `finish`, but faster. Only for bytes that are dropped soon: see `pooledBytes`. */
+  finishPooled(): Uint8Array {
+    const bytes = pooledBytes(this.#length);
+    if (bytes.length > maxLoopedLength) bytes.set(this.#buffer.subarray(0, bytes.length));
+    else for (let i = 0; i < bytes.length; i++) bytes[i] = this.#buffer[i] ?? 0;
+    return bytes;
+  }
+
   /** Returns the written bytes without copying them. Do not use the writer afterwards. */
   take(): Uint8Array {
     return this.#buffer.subarray(0, this.#length);
   }
 
-  #utf8(text: string): void {
+  /** Writes well-formed text as UTF-8, without its length. */
+  utf8(text: string): void {
     if (this.#ascii(text)) return;
     const at = this.#length;
     if (this.#buffer.length - at < text.length * 3) this.#reserve(at + utf8Length(text));

@@ -97,8 +97,12 @@ export function encodeEntries(entries: readonly Entry[]): Uint8Array[] {
   const encoded: Uint8Array[] = [];
   let ends: number[] = [];
   const cut = (): void => {
-    const bytes = writer.finish();
-    for (const [i, end] of ends.entries()) encoded.push(bytes.subarray(ends[i - 1] ?? 0, end));
+    const { buffer, byteOffset } = writer.finishPooled();
+    let start = 0;
+    for (const end of ends) {
+      encoded.push(new Uint8Array(buffer, byteOffset + start, end - start));
+      start = end;
+    }
     writer.reset();
     ends = [];
   };
@@ -114,15 +118,13 @@ export function encodeEntries(entries: readonly Entry[]): Uint8Array[] {
 
 function writeEntry(entry: Entry): void {
   requirePublishable(entry);
-  const headers = Object.entries(entry.headers).sort(byName);
+  const headers = headersOf(entry);
   writer.u8(version);
   writer.u8((entry.key === undefined ? 0 : hasKey) | (entry.idempotencyKey === undefined ? 0 : hasIdempotencyKey));
   writer.bytes(originBytes(entry.origin));
   writer.u48(entry.seq);
   writer.u64(entry.hlc);
-  writer.text8(entry.topic);
-  writer.text16(entry.author);
-  writer.text8(entry.contentType);
+  writer.bytes(labelBytes(entry));
   writer.u8(headers.length);
   for (const [name, value] of headers) {
     writer.text8(name);
@@ -132,6 +134,29 @@ function writeEntry(entry: Entry): void {
   if (entry.idempotencyKey !== undefined) writer.text8(entry.idempotencyKey);
   writer.u32(entry.body.length);
   writer.bytes(entry.body);
+}
+
+/** The fields that neighbouring entries mostly share. */
+type Label = Pick<Entry, 'topic' | 'author' | 'contentType'>;
+const labelWriter = new ByteWriter(maxEntryBytes);
+/** Caches the last valid label. */
+let lastLabel: (Label & { readonly bytes: Uint8Array }) | undefined;
+
+/** Checks and encodes a label. Throws like `encodeEntry`. */
+function labelBytes({ topic, author, contentType }: Label): Uint8Array {
+  if (lastLabel?.topic === topic && lastLabel.author === author && lastLabel.contentType === contentType)
+    return lastLabel.bytes;
+  if (!topicPattern.test(topic)) {
+    throw new GrapevineError('INVALID_TOPIC', 'Expected a topic of 1 to 200 characters of A-Z a-z 0-9 . _ : / -');
+  }
+  requireText('author', author, 1, entryLimits.author);
+  requireText('contentType', contentType, 1, entryLimits.contentType);
+  labelWriter.reset();
+  labelWriter.text8(topic);
+  labelWriter.text16(author);
+  labelWriter.text8(contentType);
+  lastLabel = { topic, author, contentType, bytes: labelWriter.finishPooled() };
+  return lastLabel.bytes;
 }
 
 /** Caches the last encoded origin, because a node encodes almost only its own entries. */
@@ -212,6 +237,14 @@ export function isKeyed(bytes: Uint8Array): boolean {
 
 type Header = readonly [name: string, value: string];
 
+const noHeaders: readonly Header[] = [];
+
+/** Sorted by name. Most entries have none, and then nothing is allocated. */
+function headersOf({ headers }: Pick<Entry, 'headers'>): readonly Header[] {
+  for (const _ in headers) return Object.entries(headers).sort(byName);
+  return noHeaders;
+}
+
 /** Names are ASCII, so JavaScript's string order is the order of their bytes. */
 function byName([a]: Header, [b]: Header): number {
   return a < b ? -1 : 1;
@@ -219,12 +252,8 @@ function byName([a]: Header, [b]: Header): number {
 
 /** Checks the fields that the publisher sets, and throws like `encodeEntry`. */
 export function requirePublishable(entry: Omit<Entry, 'origin' | 'seq' | 'hlc'>): void {
-  const headers = Object.entries(entry.headers);
-  if (!topicPattern.test(entry.topic)) {
-    throw new GrapevineError('INVALID_TOPIC', 'Expected a topic of 1 to 200 characters of A-Z a-z 0-9 . _ : / -');
-  }
-  requireText('author', entry.author, 1, entryLimits.author);
-  requireText('contentType', entry.contentType, 1, entryLimits.contentType);
+  const headers = headersOf(entry);
+  labelBytes(entry);
   if (headers.length > entryLimits.headers) {
     throw invalid(`headers: found ${headers.length}, expected at most ${entryLimits.headers}.`);
   }
@@ -272,6 +301,7 @@ function readTopic(bytes: Uint8Array): string {
 
 function readHeaders(reader: ByteReader): Record<string, string> {
   const count = bounded('number of headers', reader.u8(), 0, entryLimits.headers);
+  if (count === 0) return {};
   const headers: Header[] = [];
   let previous = '';
   for (let i = 0; i < count; i++) {

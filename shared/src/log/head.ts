@@ -41,17 +41,18 @@ export interface HeadVerifier {
 const context = new TextEncoder().encode('grapevine-head-v1\0');
 const headLength = context.length + 16 + 6 + 32 + 8;
 export const originLength = 16;
+const writer = new ByteWriter(headLength, headLength);
 
 /** The signed bytes: `"grapevine-head-v1\0"`, origin (16 bytes), size u48, root (32 bytes), hlc u64, all big-endian. */
 export function headBytes(head: Head): Uint8Array {
-  const writer = new ByteWriter(headLength, headLength);
+  writer.reset();
   writer.bytes(context);
   writer.hex(head.origin);
   writer.u48(head.size);
   writer.bytes(head.root);
   writer.u64(head.hlc);
   if (writer.length !== headLength) throw new RangeError('Expected an origin of 16 bytes and a root of 32 bytes.');
-  return writer.finish();
+  return writer.finishPooled();
 }
 
 /** The id of the origin with this public key: the first 16 bytes of the key's SHA-256, in hex. */

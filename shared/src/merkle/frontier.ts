@@ -1,3 +1,4 @@
+import { pooledBytes } from '../log/pooled-bytes.ts';
 import { half, peaks } from './geometry.ts';
 import { emptyRoot, hashLength, type TreeHash } from './tree-hash.ts';
 
@@ -47,7 +48,10 @@ export class Frontier {
   }
 
   clone(): Frontier {
-    return Frontier.fromPeaks(this.#hash, this.#size, this.peaks());
+    const copy = new Frontier(this.#hash);
+    copy.#peaks.push(...this.#peaks);
+    copy.#size = this.#size;
+    return copy;
   }
 
   root(): Uint8Array {
@@ -95,7 +99,7 @@ export function foldPeaks(hash: TreeHash, hashes: readonly Uint8Array[]): Uint8A
 }
 
 function concat(a: Uint8Array, b: Uint8Array): Uint8Array {
-  const both = new Uint8Array(a.length + b.length);
+  const both = pooledBytes(a.length + b.length);
   both.set(a);
   both.set(b, a.length);
   return both;

@@ -5,6 +5,7 @@
  * page.
  */
 import { DecodeError } from '../log/decode-error.ts';
+import { pooledBytes } from '../log/pooled-bytes.ts';
 import { hashLength } from './tree-hash.ts';
 import type { NodeReader } from './tree-reader.ts';
 import { wordsOf } from './words.ts';
@@ -139,7 +140,7 @@ export class TileWriter {
     const tiles = [...this.#open.values()].map(({ group, tile, words, leaves }) => ({
       group,
       tile,
-      bytes: new Uint8Array(words.buffer, 0, hashesInTile(leaves) * hashLength),
+      bytes: new Uint8Array(words.buffer, words.byteOffset, hashesInTile(leaves) * hashLength),
     }));
     this.#open.clear();
     return tiles;
@@ -149,7 +150,7 @@ export class TileWriter {
     const key = keyOf(group, tile);
     let open = this.#open.get(key);
     if (open === undefined) {
-      open = { group, tile, words: new Uint32Array(maxTileHashes * hashWords), leaves };
+      open = { group, tile, words: wordsOf(pooledBytes(maxTileHashes * hashLength)), leaves };
       if (leaves > 0) open.words.set(wordsOf(this.#stored(group, tile, leaves)));
       this.#open.set(key, open);
     }
@@ -173,10 +174,11 @@ export class TileWriter {
 
 /** A node becomes complete with the last leaf below it, immediately after its own descendants on the path from that leaf. */
 function offsetOf(local: number, place: number): number {
-  return hashesInTile(((place + 1) << local) - 1) + local;
+  return (hashesByLeaves[((place + 1) << local) - 1] ?? 0) + local;
 }
 
-const tileLengths = new Set(Array.from({ length: tileWidth + 1 }, (_, leaves) => hashesInTile(leaves) * hashLength));
+const hashesByLeaves = Array.from({ length: tileWidth + 1 }, (_, leaves) => hashesInTile(leaves));
+const tileLengths = new Set(hashesByLeaves.map((hashes) => hashes * hashLength));
 
 function isTileLength(length: number): boolean {
   return tileLengths.has(length);

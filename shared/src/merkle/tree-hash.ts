@@ -11,6 +11,8 @@ export const hashLength = 32;
 export interface TreeHash {
   /** SHA-256(0x00 ‖ data). */
   leaf(data: Uint8Array): Uint8Array;
+  /** Applies `leaf` to each item. Returns the results, concatenated. */
+  leaves(items: readonly Uint8Array[]): Uint8Array;
   /** SHA-256(0x01 ‖ left ‖ right). */
   node(left: Uint8Array, right: Uint8Array): Uint8Array;
   /** Applies `node` to each pair of an even number of concatenated hashes. Returns the results, concatenated. */
@@ -21,6 +23,11 @@ export interface TreeHash {
 export const nobleTreeHash: TreeHash = {
   leaf(data) {
     return sha256.create().update(leafPrefix).update(data).digest();
+  },
+  leaves(items) {
+    const hashes = new Uint8Array(items.length * hashLength);
+    for (const [i, data] of items.entries()) hashes.set(nobleTreeHash.leaf(data), i * hashLength);
+    return hashes;
   },
   node(left, right) {
     return sha256.create().update(nodePrefix).update(left).update(right).digest();
