@@ -119,7 +119,8 @@ export class ClusterNode implements NodeService, Stoppable {
       requireMatch: (message) => this.schemas.requireMatch(message),
       step: (event) => this.#step(event),
       after: (delayMs, run) => {
-        const timer = setTimeout(run, delayMs);
+        // Node keeps its list of such timers when the last one is cleared, and need not build another for the next publish.
+        const timer = setTimeout(run, delayMs).unref();
         return () => clearTimeout(timer);
       },
     });
@@ -134,7 +135,7 @@ export class ClusterNode implements NodeService, Stoppable {
     if (reason !== undefined) throw new GrapevineError('UNAVAILABLE', reason, { retryAfterSeconds: 1 });
     this.#requireDisk();
     if (this.schemas.loading !== undefined) await this.schemas.loading;
-    return this.#publisher.publish(author, request);
+    return await this.#publisher.publish(author, request);
   }
 
   erase(requester: string, ids: readonly string[], concern: WriteConcern): Promise<PublishOutcome> {

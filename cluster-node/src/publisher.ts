@@ -32,12 +32,6 @@ export interface PublisherParts {
   readonly after: (delayMs: number, run: () => void) => () => void;
 }
 
-/** Returns text as UTF-8. Short texts share memory, because allocating some for each would take most of the time. */
-function encode(text: string): Uint8Array {
-  const { buffer, byteOffset, length } = Buffer.from(text);
-  return new Uint8Array(buffer, byteOffset, length);
-}
-
 /**
  * Longest wait for the disk, in milliseconds. The timeout for other nodes is added to it. After a node was suspended,
  * publishes also wait until it has contacted its peers again; this limit is longer than that takes.
@@ -65,47 +59,23 @@ export class Publisher {
   }
 
   async publish(author: string, request: PublishRequest): Promise<PublishOutcome> {
-    const fresh: EntryDraft[] = [];
-    const claims = new Map<string, number>();
-    const references = request.messages.map((message, index): Reference => {
-      const { idempotencyKey } = message;
-      const key = idempotencyKey === undefined ? undefined : `${author}\0${idempotencyKey}`;
-      const known = key === undefined ? undefined : this.#lookUp(author, key, idempotencyKey, claims);
-      if (known !== undefined) return known;
-      if (key !== undefined) claims.set(key, fresh.length);
-      fresh.push(withMessageIndex(index, () => this.#draftOf(author, message)));
-      return { fresh: fresh.length - 1 };
-    });
-    const [settled, repeated] = await this.#withTimeout(
+    const { messages } = request;
+    if (messages.some(({ idempotencyKey }) => idempotencyKey !== undefined))
+      return await this.#publishOnce(author, request);
+    return await this.#write(
+      messages.map((message, index) => this.#draftAt(index, author, message)),
       request,
-      Promise.all([
-        fresh.length === 0 ? nothingNew : this.#submit(fresh, claims, request),
-        this.#awaitRepeated(references, request),
-      ]),
     );
-    const results = await this.#results(request.messages, references, settled, repeated);
-    const acknowledged = settled.acknowledged && repeated.acknowledged;
-    // Without a wait for other nodes, this node has not had time to receive another message with the same key.
-    return request.acks === 1
-      ? outcomeOf(results, acknowledged)
-      : this.#withOwners(author, request, results, acknowledged);
   }
 
   /** Writes a record of the nodes, which is not a message, and waits for other nodes like `publish`. */
-  async writeRecord(record: EntryDraft, concern: WriteConcern): Promise<PublishOutcome> {
-    const { placements, heldBy, acknowledged } = await this.#withTimeout(
-      concern,
-      this.#submit([record], new Map(), concern),
-    );
-    const results = placements.map((placement): Result => {
-      return { ...this.#messageAt(placement), duplicate: false, heldBy, idMayChange: false };
-    });
-    return outcomeOf(results, acknowledged);
+  writeRecord(record: EntryDraft, concern: WriteConcern): Promise<PublishOutcome> {
+    return this.#write([record], concern);
   }
 
   /** Appends entries to this node's own log, all or none, in the order of the calls. Resolves with the size that includes them. */
   async append(drafts: readonly EntryDraft[]): Promise<number> {
-    const { placements } = await this.#submit(drafts, new Map(), { acks: 1, timeoutMs: 0, isRecord: true });
+    const { placements } = await this.#submit(drafts, { acks: 1, timeoutMs: 0, isRecord: true });
     return (placements.at(-1)?.seq ?? -1) + 1;
   }
 
@@ -126,6 +96,43 @@ export class Publisher {
     });
   }
 
+  /** Writes drafts without idempotency keys. */
+  async #write(drafts: readonly EntryDraft[], concern: WriteConcern): Promise<PublishOutcome> {
+    const { origin } = this.#parts;
+    const { placements, heldBy, acknowledged } = await this.#withTimeout(concern, this.#submit(drafts, concern));
+    const results = placements.map(
+      ({ id, seq, hlc }): Result => ({ id, seq, hlc, origin, duplicate: false, heldBy, idMayChange: false }),
+    );
+    return { results, token: tokenOf(results.slice(-1)), acknowledged };
+  }
+
+  /** Publishes those of the messages whose idempotency keys are new. */
+  async #publishOnce(author: string, request: PublishRequest): Promise<PublishOutcome> {
+    const fresh: EntryDraft[] = [];
+    const claims = new Map<string, number>();
+    const references = request.messages.map((message, index): Reference => {
+      const { idempotencyKey } = message;
+      const key = idempotencyKey === undefined ? undefined : `${author}\0${idempotencyKey}`;
+      const known = key === undefined ? undefined : this.#lookUp(author, key, idempotencyKey, claims);
+      if (known !== undefined) return known;
+      if (key !== undefined) claims.set(key, fresh.length);
+      fresh.push(this.#draftAt(index, author, message));
+      return { fresh: fresh.length - 1 };
+    });
+    const written = fresh.length === 0 ? Promise.resolve(nothingNew) : this.#submit(fresh, request);
+    for (const [key, index] of claims) this.#claim(key, index, written);
+    const [settled, repeated] = await this.#withTimeout(
+      request,
+      Promise.all([written, this.#awaitRepeated(references, request)]),
+    );
+    const results = await this.#results(request.messages, references, settled, repeated);
+    const acknowledged = settled.acknowledged && repeated.acknowledged;
+    // Without a wait for other nodes, this node has not had time to receive another message with the same key.
+    return request.acks === 1
+      ? outcomeOf(results, acknowledged)
+      : this.#withOwners(author, request, results, acknowledged);
+  }
+
   #lookUp(
     author: string,
     key: string,
@@ -140,8 +147,18 @@ export class Publisher {
     return known === undefined ? undefined : { known };
   }
 
+  /** Adds the index of the message to its error, so that the sender can leave it out. */
+  #draftAt(index: number, author: string, message: Draft): EntryDraft {
+    try {
+      return this.#draftOf(author, message);
+    } catch (error) {
+      if (!(error instanceof GrapevineError)) throw error;
+      throw new GrapevineError(error.code, error.message, { extensions: { ...error.extensions, message: index } });
+    }
+  }
+
   #draftOf(author: string, message: Draft): EntryDraft {
-    const body = encode(message.body);
+    const body = Buffer.from(message.body);
     const { maxBodyBytes } = this.#parts;
     if (body.length > maxBodyBytes) {
       throw new GrapevineError(
@@ -150,15 +167,10 @@ export class Publisher {
       );
     }
     this.#parts.requireMatch?.(message);
-    const draft = {
-      topic: message.topic,
-      author,
-      contentType: message.contentType,
-      headers: message.headers,
-      ...(message.key === undefined ? {} : { key: message.key }),
-      ...(message.idempotencyKey === undefined ? {} : { idempotencyKey: message.idempotencyKey }),
-      body,
-    };
+    const { topic, contentType, headers, key, idempotencyKey } = message;
+    let draft: EntryDraft = { topic, author, contentType, headers, body };
+    if (key !== undefined) draft = { ...draft, key };
+    if (idempotencyKey !== undefined) draft = { ...draft, idempotencyKey };
     // The schema limits characters, but an entry limits bytes. Oversized texts must fail here, not in the replica.
     requirePublishable(draft);
     return draft;
@@ -166,12 +178,10 @@ export class Publisher {
 
   #submit(
     drafts: readonly EntryDraft[],
-    claims: ReadonlyMap<string, number>,
     { acks, timeoutMs, isRecord = false }: WriteConcern & Pick<PublishOrder, 'isRecord'>,
   ): Promise<SettledOutcome> {
     const ticket = this.#nextTicket++;
     const settled = this.#settled(ticket);
-    for (const [key, index] of claims) this.#claim(key, index, settled);
     this.#enqueue({ ticket, drafts, acks, timeoutMs, isRecord });
     return settled;
   }
@@ -277,18 +287,15 @@ export class Publisher {
   }
 
   /** Limits the wait for a disk that hangs. The messages may still be stored later. */
-  async #withTimeout<Result>({ acks, timeoutMs }: WriteConcern, outcome: Promise<Result>): Promise<Result> {
-    const { promise: timeUp, reject } = Promise.withResolvers<never>();
+  #withTimeout<Result>({ acks, timeoutMs }: WriteConcern, outcome: Promise<Result>): Promise<Result> {
+    const { promise, resolve, reject } = Promise.withResolvers<Result>();
     const totalMs = diskTimeoutMs + (acks === 1 ? 0 : timeoutMs);
     const cancelTimer = this.#parts.after(totalMs, () => {
       const message = `The messages were not on this node's disk after ${totalMs / 1_000} s.`;
       reject(new GrapevineError('OUTCOME_UNKNOWN', message, { retryAfterSeconds: 1 }));
     });
-    try {
-      return await Promise.race([outcome, timeUp]);
-    } finally {
-      cancelTimer();
-    }
+    void outcome.then(resolve, reject).then(cancelTimer);
+    return promise;
   }
 
   #messageAt(placement: Placement | undefined): KnownMessage {
@@ -297,22 +304,16 @@ export class Publisher {
   }
 }
 
-/** Adds to an error the index of the message that caused it, so that the sender can leave that message out. */
-function withMessageIndex<Made>(message: number, make: () => Made): Made {
-  try {
-    return make();
-  } catch (error) {
-    if (!(error instanceof GrapevineError)) throw error;
-    throw new GrapevineError(error.code, error.message, { extensions: { ...error.extensions, message } });
-  }
-}
-
 const nothingNew: SettledOutcome = { placements: [], heldBy: 1, acknowledged: true, keysSettled: true };
 
 function outcomeOf(results: readonly Result[], acknowledged: boolean): PublishOutcome {
+  return { results, token: tokenOf(results), acknowledged };
+}
+
+function tokenOf(results: readonly Result[]): string {
   const vector = new Map<string, number>();
   for (const { origin, seq } of results) vector.set(origin, Math.max(vector.get(origin) ?? 0, seq + 1));
-  return { results, token: encodeToken(vector), acknowledged };
+  return encodeToken(vector);
 }
 
 function rejection({ why, reason }: Extract<Outcome, { type: 'rejected' }>): GrapevineError {

@@ -16,6 +16,16 @@ interface Value {
   readonly metricName: string;
 }
 
+/** The series whose labels begin with the same values. Joining the values to one key would take longer than following them. */
+interface Branch {
+  series: DurationSeries | undefined;
+  readonly next: Map<string, Branch>;
+}
+
+function newBranch(): Branch {
+  return { series: undefined, next: new Map() };
+}
+
 /**
  * A histogram of durations that prom-client can print and aggregate over processes. prom-client's own class sorts,
  * joins and hashes the labels for every observation.
@@ -26,8 +36,8 @@ export class DurationHistogram {
   readonly type = 'histogram';
   readonly aggregator = 'sum';
   readonly #buckets: readonly number[];
-  /** By the values of their labels. */
-  readonly #series = new Map<string, DurationSeries>();
+  readonly #series: DurationSeries[] = [];
+  readonly #byLabels = newBranch();
 
   constructor(registry: Registry, { name, help, buckets }: HistogramOptions) {
     this.name = name;
@@ -39,13 +49,13 @@ export class DurationHistogram {
 
   /** Returns the series with these labels. All calls must name the labels in the same order. */
   series(labels: Labels): DurationSeries {
-    const key = Object.values(labels).join('\0');
-    let series = this.#series.get(key);
-    if (series === undefined) {
-      series = new DurationSeries(labels, this.#buckets);
-      this.#series.set(key, series);
+    let branch = this.#byLabels;
+    for (const name in labels) branch = branch.next.getOrInsertComputed(String(labels[name]), newBranch);
+    if (branch.series === undefined) {
+      branch.series = new DurationSeries(labels, this.#buckets);
+      this.#series.push(branch.series);
     }
-    return series;
+    return branch.series;
   }
 
   /** Records a duration. Callers with few combinations of labels can keep their `series`, which is faster. */
@@ -60,12 +70,12 @@ export class DurationHistogram {
       help,
       type,
       aggregator,
-      values: [...this.#series.values()].flatMap((series) => series.values(name)),
+      values: this.#series.flatMap((series) => series.values(name)),
     };
   }
 
   reset(): void {
-    for (const series of this.#series.values()) series.reset();
+    for (const series of this.#series) series.reset();
   }
 }
 

@@ -400,9 +400,9 @@ export class Replica {
   }
 
   #settle(now: Now): void {
-    for (const { publish, ...outcome } of this.#acks.settle(this.#cluster, now.monotonicMs)) {
+    for (const { publish, heldBy, acknowledged, keysSettled } of this.#acks.settle(this.#cluster, now.monotonicMs)) {
       const { ticket, placements } = publish;
-      this.#effects.push({ type: 'settled', ticket, placements, ...outcome });
+      this.#effects.push({ type: 'settled', ticket, placements, heldBy, acknowledged, keysSettled });
     }
     if (this.#gossip.knowledge.followed.length > 0) this.#followAwaited();
   }

@@ -1,7 +1,8 @@
 import { toHex } from '@grapevine/shared/log/bytes.ts';
 import { type Entry, encodeEntries } from '@grapevine/shared/log/entry.ts';
 import { type HeadSigner, headBytes } from '@grapevine/shared/log/head.ts';
-import { type HybridClock, hlcsToHex } from '@grapevine/shared/log/hlc.ts';
+import { type HybridClock, hlcToHex } from '@grapevine/shared/log/hlc.ts';
+import { hashAt } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { CheckedSegment } from '../store/log-store.ts';
 import { encodeSegment, maxSegmentRecords, type SegmentRecord } from '../wire/segment.ts';
 import type { LogTips } from './log-tips.ts';
@@ -48,8 +49,6 @@ export interface PlacedPublish extends Omit<Publish, 'drafts'> {
 const segmentBytes = 64 * 1024;
 /** Upper bound for everything in an entry except its body and texts. */
 const entryOverheadBytes = 64;
-const idDigits = 64;
-const hlcDigits = 16;
 
 /** Returns the size for which `draft` counts in queues and segments. It is slightly more than its encoding takes. */
 export function draftBytes(draft: EntryDraft): number {
@@ -143,12 +142,10 @@ export class Writer {
     const signed = { ...head, publicKey, signature: this.#signer.sign(headBytes(head)) };
     const segment = { origin, firstSeq, head: signed, records };
     this.#tips.advance(origin, frontier);
-    const ids = toHex(leafHashes);
-    const hlcs = hlcsToHex(firstHlc, drafts.length);
-    for (let i = 0; i < drafts.length; i++) {
-      const id = ids.slice(i * idDigits, (i + 1) * idDigits);
-      placements.push({ id, seq: firstSeq + i, hlc: hlcs.slice(i * hlcDigits, (i + 1) * hlcDigits) });
-    }
+    entries.forEach((entry, i) => {
+      // Parts of one long text would be cheaper here, but `JSON.stringify` would take twice as long for the whole response.
+      placements.push({ id: toHex(hashAt(leafHashes, i)), seq: entry.seq, hlc: hlcToHex(entry.hlc) });
+    });
     return { segment: { ...segment, bytes: encodeSegment(segment) }, entries, leafHashes, nodes };
   }
 }

@@ -1,6 +1,6 @@
 import { equalBytes } from '@grapevine/shared/log/bytes.ts';
 import { leavesOfTile, locate, withHash } from '@grapevine/shared/merkle/tiles.ts';
-import { hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
+import { hashAt, hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { Batch } from '../store/batch.ts';
 import { sizeOf } from '../store/head-record.ts';
 import { seqKey, tileKey } from '../store/keys.ts';
@@ -35,7 +35,7 @@ export function writeNodes(batch: Batch, origin: string, runs: readonly NodeRun[
     for (let i = 0; i < hashes.length / hashLength; i++) {
       const place = locate(level, first + i);
       const key = tileKey(origin, place.group, place.tile);
-      const hash = hashes.subarray(i * hashLength, (i + 1) * hashLength);
+      const hash = hashAt(hashes, i);
       batch.put('tiles', key, withHash(batch.get('tiles', key), leavesOfTile(place, size), place.offset, hash));
     }
   }

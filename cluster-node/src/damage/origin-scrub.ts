@@ -2,7 +2,7 @@ import { equalBytes } from '@grapevine/shared/log/bytes.ts';
 import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import { Frontier } from '@grapevine/shared/merkle/frontier.ts';
 import { peaks } from '@grapevine/shared/merkle/geometry.ts';
-import { hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
+import { hashAt, hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { NodeReader } from '@grapevine/shared/merkle/tree-reader.ts';
 import { DataDamage, unlessDamaged } from '../store/damage.ts';
 import { sizeOf } from '../store/head-record.ts';
@@ -203,7 +203,7 @@ function extended(candidate: Frontier, leafHashes: Uint8Array): { tree: Frontier
 function differing(tree: NodeReader, { level, first, hashes }: NodeRun): NodeRun[] {
   const wrong: NodeRun[] = [];
   for (let i = 0; i < hashes.length / hashLength; i++) {
-    const expected = hashes.subarray(i * hashLength, (i + 1) * hashLength);
+    const expected = hashAt(hashes, i);
     const stored = unlessDamaged(() => tree.node(level, first + i));
     if (stored === undefined || !equalBytes(stored, expected))
       wrong.push({ level, first: first + i, hashes: expected });

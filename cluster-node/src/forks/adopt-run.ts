@@ -3,7 +3,7 @@ import type { Clock } from '@grapevine/shared/clock.ts';
 import { maxMessagesListed, type OriginRepair, type SetAsideReport } from '@grapevine/shared/contracts/repair.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { toHex } from '@grapevine/shared/log/bytes.ts';
-import { hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
+import { hashAt } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { Logger } from 'pino';
 import type { Bodies } from '../archive/bodies.ts';
 import { type FoundSegment, type LogChecks, readSegment } from '../damage/read-segment.ts';
@@ -190,7 +190,7 @@ function messagesIn({ entries, leafHashes }: FoundSegment, from: number, count: 
   const all = entries.flatMap((entry, i) => {
     if (entry === undefined || entry.seq < from) return [];
     const { seq, topic, author } = entry;
-    return [{ seq, id: toHex(leafHashes.subarray(i * hashLength, (i + 1) * hashLength)), topic, author }];
+    return [{ seq, id: toHex(hashAt(leafHashes, i)), topic, author }];
   });
   return all.slice(0, count);
 }

@@ -13,7 +13,7 @@ import { basename, join } from 'node:path';
 import type { Fork } from '@grapevine/shared/contracts/node-api.ts';
 import { toHex } from '@grapevine/shared/log/bytes.ts';
 import { makeFolder } from '@grapevine/shared/make-folder.ts';
-import { hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
+import { hashAt } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { FoundSegment } from '../damage/read-segment.ts';
 import { diskTrouble } from '../store/disk-trouble.ts';
 import { messageJson } from '../views/message-json.ts';
@@ -57,7 +57,7 @@ export class SetAside {
   async add({ segment, entries, leafHashes }: FoundSegment): Promise<void> {
     const lines = entries.flatMap((entry, i) => {
       if (entry?.body === undefined || entry.seq < this.#fork.seq) return [];
-      const id = toHex(leafHashes.subarray(i * hashLength, (i + 1) * hashLength));
+      const id = toHex(hashAt(leafHashes, i));
       const { idempotencyKey = null } = entry;
       return [`${JSON.stringify({ ...messageJson({ id, entry }), idempotencyKey })}\n`];
     });

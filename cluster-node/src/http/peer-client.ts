@@ -16,7 +16,7 @@ import type { PeerFetch } from '@grapevine/shared/http/mutual-tls.ts';
 import type { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
 import type { Scope } from '@grapevine/shared/identity/scopes.ts';
 import { DecodeError } from '@grapevine/shared/log/decode-error.ts';
-import { hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
+import { hashAt, hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { z } from 'zod';
 import type { PeerTree } from '../forks/find-fork.ts';
 import type { VoteQuestion } from '../queue-driver/voters.ts';
@@ -202,9 +202,7 @@ export class PeerClient {
 
 function hashesIn(text: string): Uint8Array[] {
   const bytes = Uint8Array.fromBase64(text, { alphabet: 'base64url' });
-  return Array.from({ length: Math.floor(bytes.length / hashLength) }, (_, i) =>
-    bytes.subarray(i * hashLength, (i + 1) * hashLength),
-  );
+  return Array.from({ length: Math.floor(bytes.length / hashLength) }, (_, i) => hashAt(bytes, i));
 }
 
 async function readBounded(response: PeerResponse): Promise<string> {

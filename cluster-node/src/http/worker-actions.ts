@@ -87,12 +87,12 @@ export class WorkerActions
 
   async #work(
     { identity, group, signal }: WorkerRequest,
-    { settlements, ...wait }: z.output<typeof workRequestSchema>,
+    { settlements, count, waitMs }: z.output<typeof workRequestSchema>,
   ): Promise<WorkResponse> {
     requireGroupAccess(identity, group, await this.#queues.topicsOf(group));
     const { results } = await this.#queues.settle(group, { settlements });
     // The worker has to learn what was settled. Its next request reports the error if that persists.
-    const { jobs } = await this.#queues.lease(group, { ...wait, signal }).catch(() => ({ jobs: [] }));
+    const { jobs } = await this.#queues.lease(group, { count, waitMs, signal }).catch(() => ({ jobs: [] }));
     return { results, jobs };
   }
 }

@@ -132,7 +132,20 @@ export class MessagePositions implements MessageReader {
 
   /** `entry` is undefined if it is damaged. */
   #describe({ origin, seq, hlc }: TopicPlace, entry: LocalEntry | undefined, from: number): Position {
-    const headers = entry?.headers ?? {};
+    if (entry === undefined || Object.keys(entry.headers).length === 0) {
+      return {
+        origin,
+        seq,
+        hlc,
+        key: entry?.key,
+        priority: 1,
+        deliverAtMs: 0,
+        repetition: undefined,
+        onlyGroup: undefined,
+        from,
+      };
+    }
+    const { headers } = entry;
     const { priority, deliverAtMs: fromMs } = deliveryOf(headers, hlcMs(hlc));
     const repetition = repetitionOf(headers);
     const firstMs = repetition && this.nextRunMs(repetition, Math.max(fromMs, hlcMs(hlc)));
@@ -141,7 +154,7 @@ export class MessagePositions implements MessageReader {
       origin,
       seq,
       hlc,
-      key: entry?.key,
+      key: entry.key,
       priority,
       deliverAtMs,
       repetition,

@@ -21,7 +21,8 @@ export function receiptText({ origin, seq, token, attempt, runMs = 0 }: Receipt)
 /** `text` has the form that `receiptSchema` requires. */
 export function parseReceipt(text: string): Receipt {
   // Most receipts of a request are from the same log. The maps that its origin is looked up in are faster with the same text.
-  if (!text.startsWith(lastOrigin)) lastOrigin = text.slice(0, originLength);
+  const origin = text.slice(0, originLength);
+  if (origin !== lastOrigin) lastOrigin = origin;
   let at = originLength;
   /** Reads up to the next dot or the end. */
   const next = (): number => {

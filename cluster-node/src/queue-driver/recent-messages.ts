@@ -1,6 +1,6 @@
 import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
 import { toHex } from '@grapevine/shared/log/bytes.ts';
-import { hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
+import { hashAt } from '@grapevine/shared/merkle/tree-hash.ts';
 import { PlaceMap } from '../queues/place-map.ts';
 import type { Place } from '../queues/records.ts';
 import type { CheckedSegment } from '../store/log-store.ts';
@@ -95,7 +95,7 @@ export class RecentMessages {
     for (const [i, entry] of entries.entries()) {
       const readers = entry === undefined ? undefined : this.#byTopic.get(entry.topic);
       if (entry === undefined || readers === undefined) continue;
-      const id = toHex(leafHashes.subarray(i * hashLength, (i + 1) * hashLength));
+      const id = toHex(hashAt(leafHashes, i));
       const stored = { id, entry };
       for (const group of readers) {
         if (group.kept.size >= maxMessages || !isComplete(stored)) this.#forget(group.topics);

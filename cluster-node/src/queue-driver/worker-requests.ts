@@ -99,7 +99,9 @@ export class WorkerRequests implements QueueService {
       const response = await this.#request(request, waitMs, signals);
       const deliveries = response.type === 'leased' ? response.deliveries : [];
       const stored = await this.#read(group, deliveries);
-      const jobs = deliveries.flatMap((delivery, i) => this.#jobOf(group, delivery, stored[i]) ?? []);
+      const jobs = deliveries
+        .map((delivery, i) => this.#jobOf(group, delivery, stored[i]))
+        .filter((job) => job !== undefined);
       if (jobs.length > 0 && signal.aborted) {
         this.#release(group, jobs);
         return { jobs: [] };
@@ -164,24 +166,23 @@ export class WorkerRequests implements QueueService {
   }
 
   /** Like `#request`, for requests that are complete once a majority of the voters has their records. */
-  async #confirmed(request: QueueRequest): Promise<QueueResponse> {
-    const late = new AbortController();
-    const timer = setTimeout(() => late.abort(), confirmationMs);
-    const response = await this.#request(() => request, 0, [late.signal]).finally(() => clearTimeout(timer));
-    if (!late.signal.aborted) return response;
-    const found = `A majority of the voters has not confirmed this within ${confirmationMs / 1_000} s.`;
-    throw new GrapevineError('NO_QUORUM', `${found} It may still happen; repeating the request is harmless.`, {
-      retryAfterSeconds: 1,
-    });
+  #confirmed(request: QueueRequest): Promise<QueueResponse> {
+    const { promise, resolve, reject } = Promise.withResolvers<QueueResponse>();
+    const timer = setTimeout(() => reject(notConfirmed()), confirmationMs).unref();
+    void this.#request(() => request, 0, [])
+      .then(resolve, reject)
+      .then(() => clearTimeout(timer));
+    return promise;
   }
 
   /** Waits while the group has no owner, for `waitMs` or a little longer. */
   async #request(request: () => QueueRequest, waitMs: number, signals: readonly AbortSignal[]): Promise<QueueResponse> {
     const startedMs = performance.now();
     for (let pauseMs = firstRetryMs; ; pauseMs = Math.min(2 * pauseMs, retryMs)) {
-      const { group } = request();
+      const attempt = request();
+      const { group } = attempt;
       this.#requireFirstOwner(group);
-      const response = await this.#parts.driver.request(request(), ...signals);
+      const response = await this.#parts.driver.request(attempt, ...signals);
       if (response.type !== 'refused') return response;
       const error = this.#errorOf(group, response);
       const patienceMs = error.code === 'UNAVAILABLE' ? Math.max(waitMs, ownerWaitMs) : ownerWaitMs;
@@ -305,6 +306,13 @@ function notOwner(group: string, owner: string): GrapevineError {
 
 function noOwner(group: string): GrapevineError {
   return new GrapevineError('UNAVAILABLE', `No node delivers the messages of ${group} yet; one is about to.`, {
+    retryAfterSeconds: 1,
+  });
+}
+
+function notConfirmed(): GrapevineError {
+  const found = `A majority of the voters has not confirmed this within ${confirmationMs / 1_000} s.`;
+  return new GrapevineError('NO_QUORUM', `${found} It may still happen; repeating the request is harmless.`, {
     retryAfterSeconds: 1,
   });
 }

@@ -70,9 +70,7 @@ export function decide(
 function rangesOf(messages: readonly Message[]): LogRanges[] {
   const logs = new Map<string, RangeSet>();
   for (const { position } of messages) {
-    const ranges = logs.get(position.origin) ?? new RangeSet();
-    logs.set(position.origin, ranges);
-    ranges.add([position.from, position.seq + 1]);
+    logs.getOrInsertComputed(position.origin, () => new RangeSet()).add([position.from, position.seq + 1]);
   }
-  return Array.from(logs, ([origin, ranges]) => ({ origin, ranges: ranges.ranges() }));
+  return [...logs].map(([origin, ranges]) => ({ origin, ranges: ranges.ranges() }));
 }

@@ -247,8 +247,9 @@ export class GroupQueue {
   /** Reads messages if there is room for more. */
   load(now: Now): void {
     const loaded = this.#backlog.load(now.wallMs);
+    if (loaded.length === 0) return;
     const foreign = loaded.filter((message) => this.#isForeign(message));
-    for (const message of loaded) if (!foreign.includes(message)) this.#receive(message, now);
+    for (const message of loaded) if (!this.#isForeign(message)) this.#receive(message, now);
     for (const message of foreign) this.#withhold(message);
     this.#decide({ gone: foreign }, now, () => {});
   }
@@ -336,8 +337,8 @@ export class GroupQueue {
     const attempt = message.failures + 1;
     this.#leases.start(message, { token, attempt, sinceMs: monotonicMs, untilMs: monotonicMs + leaseMs });
     this.#inFlight++;
-    const run = message.position.repetition === undefined ? {} : { runMs: message.runMs };
-    return { origin, seq, token, attempt, leaseMs, ...run };
+    const delivery = { origin, seq, token, attempt, leaseMs };
+    return message.position.repetition === undefined ? delivery : { ...delivery, runMs: message.runMs };
   }
 
   #endLeases(now: Now): void {

@@ -34,18 +34,13 @@ export class Leases {
 
   /** Ends and returns a lease whose time is up, if there is one. */
   takeEnded(nowMs: number): Message | undefined {
-    for (let endMs = this.#ends.top; endMs !== undefined && endMs <= nowMs; endMs = this.#ends.top) {
-      const [message] = this.#byEnd.get(endMs) ?? [];
-      if (message !== undefined) {
-        this.end(message);
-        return message;
-      }
-      this.#ends.pop();
-    }
-    return undefined;
+    if (this.wakeAtMs > nowMs) return undefined;
+    const [message] = this.#byEnd.get(this.wakeAtMs) ?? [];
+    if (message !== undefined) this.end(message);
+    return message;
   }
 
-  /** Can be too early, which is harmless. */
+  /** The end of the earliest lease. */
   get wakeAtMs(): number {
     return this.#ends.top ?? Number.POSITIVE_INFINITY;
   }
@@ -63,6 +58,9 @@ export class Leases {
   #delete(message: Message, endMs: number): void {
     const others = this.#byEnd.get(endMs);
     others?.delete(message);
-    if (others?.size === 0) this.#byEnd.delete(endMs);
+    if (others?.size !== 0) return;
+    this.#byEnd.delete(endMs);
+    // Otherwise the node would wake up for each lease that has ended in time.
+    while (this.#ends.top !== undefined && !this.#byEnd.has(this.#ends.top)) this.#ends.pop();
   }
 }

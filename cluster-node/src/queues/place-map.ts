@@ -20,8 +20,8 @@ export class PlaceMap<Value> {
   set({ origin, seq }: Place, value: Value): void {
     const log = this.#logs.get(origin) ?? new Map<number, Value>();
     if (log.size === 0) this.#logs.set(origin, log);
-    if (!log.has(seq)) this.#size++;
-    log.set(seq, value);
+    const before = log.size;
+    this.#size += log.set(seq, value).size - before;
   }
 
   delete({ origin, seq }: Place): void {

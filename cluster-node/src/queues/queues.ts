@@ -465,6 +465,7 @@ export class Queues {
 
   #advanceQueues(now: Now): void {
     for (const queue of this.#timers.take(now.monotonicMs)) this.#touched.add(queue);
+    if (this.#touched.size === 0) return;
     for (const queue of this.#touched) {
       const mayDeliver = this.mayDeliver(queue.group, now.monotonicMs);
       queue.advance(now, mayDeliver);

@@ -42,6 +42,11 @@ export class RangeSet {
 
   add([from, end]: Range): void {
     if (from >= end) return;
+    // Most ranges continue the last one.
+    if (this.#bounds.at(-1) === from) {
+      this.#bounds[this.#bounds.length - 1] = end;
+      return;
+    }
     // Ranges that touch the new one merge with it.
     const first = this.#boundsUpTo(from - 1);
     const last = this.#boundsUpTo(end);

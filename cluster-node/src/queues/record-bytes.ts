@@ -55,15 +55,18 @@ export function decodeRecord(body: Uint8Array): QueueRecord | undefined {
   }
 }
 
+// One writer is enough for all calls, because encoding is synchronous.
+const writer = new ByteWriter(entryLimits.body);
+
 function encodeOne(record: QueueRecord): Uint8Array {
-  const writer = new ByteWriter(entryLimits.body);
+  writer.reset();
   writer.u8(recordMark);
   writer.u8(version);
   writer.u8(kinds.indexOf(record.kind) + 1);
   if (record.kind === 'claim') writeClaim(writer, record.claim);
   else if (record.kind === 'release') writeClaim(writer, record.to);
   else writeGroupRecord(writer, record);
-  return writer.finish();
+  return writer.finishPooled();
 }
 
 function writeGroupRecord(writer: ByteWriter, record: GroupRecord): void {
@@ -263,6 +266,8 @@ function partsOf(record: GroupRecord): GroupRecord[] {
 }
 
 function rangeParts(logs: readonly LogRanges[]): LogRanges[][] {
+  if (logs.length === 1 && logs.every(({ ranges }) => ranges.length > 0 && ranges.length <= maxItems))
+    return [[...logs]];
   const single = logs.flatMap(({ origin, ranges }) => ranges.map((range) => ({ origin, range })));
   return chunksOf(single).map((chunk) => {
     const byOrigin = Map.groupBy(chunk, ({ origin }) => origin);

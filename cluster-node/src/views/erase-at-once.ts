@@ -1,5 +1,5 @@
 import { toHex } from '@grapevine/shared/log/bytes.ts';
-import { hashLength, type TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
+import { hashAt, type TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import { noteRemains } from '../retention/remains.ts';
 import { Batch } from '../store/batch.ts';
 import { unlessDamaged } from '../store/damage.ts';
@@ -42,7 +42,7 @@ export function eraseAtOnce(parts: ErasureParts, segments: readonly CheckedSegme
         if (named !== undefined && left-- > 0) unlessDamaged(() => erase(parts, named));
       }
       if (entry.idempotencyKey === undefined) continue;
-      const id = toHex(leafHashes.subarray(i * hashLength, (i + 1) * hashLength));
+      const id = toHex(hashAt(leafHashes, i));
       if (isRequested(id) || isHidden(batch, entry)) releaseKey(parts, entry);
     }
   }

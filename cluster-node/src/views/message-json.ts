@@ -20,5 +20,5 @@ export function messageJson({ id, entry }: CompleteEntry): Message {
 
 /** Buffer's decoder keeps a leading U+FEFF, which TextDecoder takes for a mark and drops. */
 function textOf(body: Uint8Array): string {
-  return Buffer.from(body.buffer, body.byteOffset, body.byteLength).toString('utf8');
+  return (Buffer.isBuffer(body) ? body : Buffer.from(body.buffer, body.byteOffset, body.byteLength)).toString();
 }

@@ -3,7 +3,7 @@
  * always match the logs.
  */
 
-import { hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
+import { hashAt } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { Batch } from '../store/batch.ts';
 import { hashOfKey, type Indexes } from '../store/indexes.ts';
 import { seqKey } from '../store/keys.ts';
@@ -31,9 +31,8 @@ import { addToState, removeFromState } from './topic-state.ts';
 export function projectSegment(batch: Batch, indexes: Indexes, checked: CheckedSegment, ordinal: number): void {
   const { segment, entries, leafHashes } = checked;
   const postings = new Map<string, Posting>();
-  const { buffer, byteOffset } = leafHashes;
   entries.forEach((entry, i) => {
-    const id = new Uint8Array(buffer, byteOffset + i * hashLength, hashLength);
+    const id = hashAt(leafHashes, i);
     indexes.ids.add(id, { ordinal, seq: segment.firstSeq + i });
     if (entry === undefined || !showEntry(batch, indexes, entry, ordinal)) return;
     postingOf(postings, entry.topic).add(i, id, entryLength(segment, entry.seq));

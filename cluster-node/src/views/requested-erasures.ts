@@ -1,7 +1,7 @@
 import type { ErasedMessage } from '@grapevine/shared/contracts/node-api.ts';
 import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/log/bytes.ts';
 import { erasuresTopic, recordMark } from '@grapevine/shared/log/internal-topics.ts';
-import { hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
+import { hashAt, hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { EntryDraft } from '../core/writer.ts';
 import type { CheckedSegment } from '../store/log-store.ts';
 import type { LocalEntry } from '../wire/archived-record.ts';
@@ -122,7 +122,7 @@ export class RequestedErasures {
       if (entry === undefined) continue;
       if (entry.topic === erasuresTopic) this.add(entry, true);
       if (this.#topics.size === 0) continue;
-      const id = toHex(leafHashes.subarray(i * hashLength, (i + 1) * hashLength));
+      const id = toHex(hashAt(leafHashes, i));
       if (this.#topics.has(id)) this.#addDue({ id, isNew: true });
     }
   }

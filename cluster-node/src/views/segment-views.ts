@@ -1,6 +1,6 @@
 /** Checks the views of one segment and repairs them. */
 import { equalBytes } from '@grapevine/shared/log/bytes.ts';
-import { hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
+import { hashAt } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { Batch } from '../store/batch.ts';
 import { hashOfKey, type Indexes } from '../store/indexes.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
@@ -68,7 +68,7 @@ export function checkSegmentViews(
   };
   for (const [i, entry] of entries.entries()) {
     const place = { ordinal, seq: firstSeq + i };
-    const id = leafHashes.subarray(i * hashLength, (i + 1) * hashLength);
+    const id = hashAt(leafHashes, i);
     requireIndexed('ids', id, place);
     if (entry?.idempotencyKey !== undefined) {
       requireIndexed('keys', hashOfKey(entry.author, entry.idempotencyKey), place);

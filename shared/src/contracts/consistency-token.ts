@@ -1,4 +1,5 @@
 import { GrapevineError } from '../errors/grapevine-error.ts';
+import { ByteWriter } from '../log/bytes.ts';
 import { fromBase64Url, toBase64Url } from './base64url.ts';
 import { limits } from './limits.ts';
 
@@ -52,7 +53,7 @@ export class GrowingToken {
 
   #encode(): void {
     this.#origins = originsIn(this.#vector);
-    this.#bytes = bytesOf(this.#vector, this.#origins);
+    this.#bytes = bytesOf(this.#vector, this.#origins).slice();
     this.#text = new TextEncoder().encode(toBase64Url(this.#bytes));
   }
 
@@ -76,17 +77,18 @@ function originsIn(vector: Vector): readonly string[] {
   );
 }
 
-/** `origins`: those of the vector that have entries, sorted. */
+const writer = new ByteWriter(headerBytes + limits.tokenOrigins * recordBytes);
+
+/** `origins`: those of the vector that have entries, sorted. The result is valid until the next call. */
 function bytesOf(vector: Vector, origins: readonly string[]): Uint8Array {
-  const bytes = new Uint8Array(headerBytes + origins.length * recordBytes);
-  bytes[0] = version;
-  bytes[1] = origins.length >> 8;
-  bytes[2] = origins.length;
-  for (const [place, origin] of origins.entries()) {
-    bytes.set(Uint8Array.fromHex(origin), headerBytes + place * recordBytes);
-    writeSize(bytes, place, vector.get(origin) ?? 0);
+  writer.reset();
+  writer.u8(version);
+  writer.u16(origins.length);
+  for (const origin of origins) {
+    writer.hex(origin);
+    writer.u48(vector.get(origin) ?? 0);
   }
-  return bytes;
+  return writer.take();
 }
 
 /** Writes the size of the log at `place` in the list of origins. */

@@ -11,10 +11,10 @@ const names: ReadonlySet<string> = new Set(['topic', 'body', 'contentType', 'key
  */
 export function usualPublish(value: unknown): PublishRequest | undefined {
   if (typeof value !== 'object' || value === null) return undefined;
-  const { messages, acks = 1, timeoutMs = defaultTimeoutMs, ...others } = value as Readonly<Record<string, unknown>>;
+  const { messages, acks = 1, timeoutMs = defaultTimeoutMs } = value as Readonly<Record<string, unknown>>;
   if (!Array.isArray(messages) || messages.length === 0 || messages.length > limits.publishBatch) return undefined;
   if (!isWhole(acks, 1, limits.acks) || !isWhole(timeoutMs, 0, limits.waitMs)) return undefined;
-  for (const _ in others) return undefined;
+  for (const name in value) if (name !== 'messages' && name !== 'acks' && name !== 'timeoutMs') return undefined;
   const drafts: Draft[] = [];
   for (const message of messages) {
     const draft = draftOf(message);

@@ -244,7 +244,7 @@ export class ByteWriter {
     return bytes;
   }
 
-  /** Returns the written bytes without copying them. Do not use the writer afterwards. */
+  /** Returns the written bytes without copying them. They change if the writer is used afterwards. */
   take(): Uint8Array {
     return this.#buffer.subarray(0, this.#length);
   }

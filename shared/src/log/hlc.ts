@@ -4,7 +4,6 @@
  */
 import { toHex } from './bytes.ts';
 import { DecodeError } from './decode-error.ts';
-import { pooledBytes } from './pooled-bytes.ts';
 
 const counterBits = 16n;
 
@@ -56,14 +55,6 @@ export function hlcToHex(hlc: bigint): string {
   // Several times faster than `toString`.
   hexView.setBigUint64(0, hlc);
   return toHex(hexBytes);
-}
-
-/** Returns `hlcToHex` of `count` consecutive values, concatenated. Converting each by itself takes several times as long. */
-export function hlcsToHex(first: bigint, count: number): string {
-  const bytes = pooledBytes(count * hexBytes.length);
-  const view = new DataView(bytes.buffer, bytes.byteOffset);
-  for (let at = 0, hlc = first; at < bytes.length; at += hexBytes.length) view.setBigUint64(at, hlc++);
-  return toHex(bytes);
 }
 
 /** Throws `DecodeError` for anything that `hlcToHex` does not return. */

@@ -19,6 +19,11 @@ export interface TreeHash {
   parents(children: Uint8Array): Uint8Array;
 }
 
+/** Returns a view of one of several concatenated hashes. */
+export function hashAt(hashes: Uint8Array, index: number): Uint8Array {
+  return hashes.subarray(index * hashLength, (index + 1) * hashLength);
+}
+
 /** An implementation that runs everywhere, including browsers. */
 export const nobleTreeHash: TreeHash = {
   leaf(data) {
