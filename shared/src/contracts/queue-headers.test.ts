@@ -55,7 +55,7 @@ describe('the headers for work queues', () => {
     const invalid = {
       'grapevine-deliver-at': ['tomorrow', '2030-01-02T08:00:00', '1893456000', ''],
       'grapevine-delay-ms': ['5m', '-1', '1.5', ''],
-      'grapevine-priority': ['urgent', '1'],
+      'grapevine-priority': ['urgent', '1', 'constructor', '__proto__'],
     };
     for (const [name, values] of Object.entries(invalid)) {
       for (const value of values)

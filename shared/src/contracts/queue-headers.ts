@@ -22,7 +22,7 @@ export const timeHeaders: readonly string[] = [deliverAtHeader, delayHeader, cro
 /** Work queues add it to repeated jobs: the time of this run in ISO 8601. */
 export const runHeader = 'grapevine-run-at';
 
-const priorities: Readonly<Record<string, 0 | 1 | 2>> = { high: 0, normal: 1, low: 2 };
+const priorities = new Map(Object.entries({ high: 0, normal: 1, low: 2 } as const));
 
 /** A time without a zone would mean another moment at each node. A date alone means midnight in UTC. */
 const zoned = /^\d{4}-\d\d-\d\d$|(?:Z|GMT|UTC|[+-]\d\d:?\d\d)$/i;
@@ -45,7 +45,7 @@ const readers = {
     expects: 'a whole number of milliseconds, at most 12 digits',
   },
   [priorityHeader]: {
-    read: (text: string): number | undefined => priorities[text.toLowerCase()],
+    read: (text: string): number | undefined => priorities.get(text.toLowerCase()),
     expects: 'high, normal or low',
   },
 } as const;
@@ -104,7 +104,7 @@ export function deliveryOf(
   };
   const delayMs = read(delayHeader) ?? 0;
   const delayedUntilMs = delayMs > 0 ? publishedMs + delayMs : 0;
-  const priority = priorities[headers[priorityHeader]?.trim().toLowerCase() ?? ''] ?? 1;
+  const priority = priorities.get(headers[priorityHeader]?.trim().toLowerCase() ?? '') ?? 1;
   return { priority, deliverAtMs: Math.max(read(deliverAtHeader) ?? 0, delayedUntilMs) };
 }
 
