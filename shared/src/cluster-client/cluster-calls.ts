@@ -11,7 +11,6 @@ import type { Random } from '../random.ts';
 import { traced } from '../tracing/current-span.ts';
 import { traceparentHeader } from '../tracing/traceparent.ts';
 import type { Caller } from './caller.ts';
-import { HungNodeWatch } from './hung-node-watch.ts';
 import type { ChannelResponse, NodeChannel } from './node-channel.ts';
 import { NodeDirectory } from './node-directory.ts';
 import { NodeFailure } from './node-failure.ts';
@@ -281,21 +280,30 @@ export class ClusterCalls {
     timeoutMs: number,
     read: Read<Body>,
   ): Promise<CallResponse<Body>> {
-    const { method, body, headers: special } = call;
+    const { method, body, headers: special, workGroup, isLongPoll = false } = call;
     const path = withShorterWait(call.path, timeoutMs);
     const startedMs = this.clock.monotonicMs();
     const elapsedMs = (): number => this.clock.monotonicMs() - startedMs;
     // Detecting a hung node helps only if the call can be retried.
-    using watch = (call.waitsMs ?? 0) > 0 && call.repeatable ? new HungNodeWatch(channel, caller.signal) : undefined;
-    channel.health.begin();
+    using watch = (call.waitsMs ?? 0) > 0 && call.repeatable ? channel.hangs.watch(caller.signal) : undefined;
+    // Workers that wait put no load on the node.
+    if (!isLongPoll) channel.health.begin();
     try {
       const headers = { ...this.#headers(caller), ...special };
       const signal = watch?.signal ?? caller.signal;
-      const { workGroup } = call;
       const alone = workGroup === undefined ? channel : channel.works;
       const sender = call.group === undefined ? alone : channel.publishes(call.group);
       const ask = (more: Record<string, string> = {}): Promise<ChannelResponse> =>
-        sender.request({ method, path, body, headers: { ...headers, ...more }, timeoutMs, signal, workGroup });
+        sender.request({
+          method,
+          path,
+          body,
+          headers: { ...headers, ...more },
+          timeoutMs,
+          signal,
+          workGroup,
+          isLongPoll,
+        });
       // Calls of this process itself, such as for the membership, are not part of the client's trace.
       const response =
         caller === this.self
@@ -306,14 +314,14 @@ export class ClusterCalls {
       const decoded = read(response);
       // The duration of a publish depends on the peers that it waits for, so it says little about this node.
       channel.health.succeeded(method === 'GET' ? elapsedMs() : undefined);
-      if (call.isLongPoll !== true) this.#options.onAttempt?.({ node: channel.url, outcome: 'ok', ms: elapsedMs() });
+      if (!isLongPoll) this.#options.onAttempt?.({ node: channel.url, outcome: 'ok', ms: elapsedMs() });
       return { node: channel.url, status: response.status, body: decoded };
     } catch (error) {
       const outcome = this.#blame(channel, error) ? 'failed' : 'refused';
       this.#options.onAttempt?.({ node: channel.url, outcome, ms: elapsedMs() });
       throw error;
     } finally {
-      channel.health.end();
+      if (!isLongPoll) channel.health.end();
     }
   }
 

@@ -6,32 +6,51 @@ const checkEveryMs = 1_000;
 /** Timeout of a health check in milliseconds: longer than a busy node needs for the simplest response. */
 const checkTimeoutMs = 2_000;
 
-/**
- * Detects a hung node during a call that may take long, such as a publish that waits for acks. While the call runs, the node must respond to
- * health checks. If it does not, `signal` is aborted with a `NodeFailure`. `signal` is also aborted together with `caller`.
- */
-export class HungNodeWatch implements Disposable {
+/** A call that is watched until it is disposed. */
+export interface WatchedCall extends Disposable {
+  /** Aborted with a `NodeFailure` if the node hangs, and together with the caller's signal. */
   readonly signal: AbortSignal;
-  readonly #channel: NodeChannel;
-  readonly #ended = new AbortController();
-  readonly #timer: NodeJS.Timeout;
+}
 
-  constructor(channel: NodeChannel, caller: AbortSignal | undefined) {
+/**
+ * Detects a hung node during calls that may take long, such as publishes that wait for acks. While they run, the node must respond to
+ * health checks. One check serves all calls, because thousands of workers may wait for jobs.
+ */
+export class HungNodeWatch {
+  readonly #channel: Pick<NodeChannel, 'request' | 'url'>;
+  /** With the times at which they began. */
+  readonly #calls = new Map<AbortController, number>();
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(channel: Pick<NodeChannel, 'request' | 'url'>) {
     this.#channel = channel;
-    const { signal } = this.#ended;
-    this.signal = caller === undefined ? signal : AbortSignal.any([caller, signal]);
-    this.#timer = setInterval(() => void this.#check(), checkEveryMs);
   }
 
-  [Symbol.dispose](): void {
+  watch(caller: AbortSignal | undefined): WatchedCall {
+    const call = new AbortController();
+    this.#calls.set(call, performance.now());
+    this.#timer ??= setInterval(() => void this.#check(), checkEveryMs);
+    return {
+      signal: caller === undefined ? call.signal : AbortSignal.any([caller, call.signal]),
+      [Symbol.dispose]: () => this.#end(call),
+    };
+  }
+
+  #end(call: AbortController): void {
+    this.#calls.delete(call);
+    if (this.#calls.size > 0) return;
     clearInterval(this.#timer);
+    this.#timer = undefined;
   }
 
   async #check(): Promise<void> {
     try {
       await this.#channel.request({ method: 'GET', path: '/healthz', headers: {}, timeoutMs: checkTimeoutMs });
     } catch {
-      this.#ended.abort(new NodeFailure('timeout', `${this.#channel.url} does not respond to health checks`));
+      const failure = new NodeFailure('timeout', `${this.#channel.url} does not respond to health checks`);
+      // A node that is stopping refuses the check, but still finishes short calls.
+      const latestMs = performance.now() - checkEveryMs;
+      for (const [call, startedMs] of this.#calls) if (startedMs <= latestMs) call.abort(failure);
     }
   }
 }

@@ -4,12 +4,16 @@ import type { MemberState } from '../contracts/node-api.ts';
 import { streamKeepAliveMs } from '../contracts/node-api.ts';
 import { HostWatch } from '../http/host-watch.ts';
 import type { MutualTls } from '../http/mutual-tls.ts';
+import { HungNodeWatch } from './hung-node-watch.ts';
+import { JsonCall } from './json-call.ts';
 import { failureOf, NodeFailure } from './node-failure.ts';
 import { NodeHealth } from './node-health.ts';
 import { RequestCombiner, works } from './request-combiner.ts';
 
-/** Connections for short calls to one node; further calls wait for a free one. With more connections, they would only wait inside the node. */
+/** Connections for short calls of each method to one node; further calls wait for a free one. With more connections, they would only wait inside the node. */
 const maxConnections = 64;
+/** Connections for workers that wait for jobs, one each: as many as several gateways admit at once. */
+const maxLongPolls = 16_384;
 /** Idle connections are closed earlier than nodes close them (after 5 s or more); otherwise, a call could use one that is being closed. */
 const keepAliveTimeoutMs = 4_000;
 /** Timeout for opening a TCP connection: long enough for a busy process to notice the new connection. Calls have their own timeouts. */
@@ -32,6 +36,8 @@ export interface ChannelRequest {
   readonly timeoutMs: number;
   /** See `Call`. */
   readonly workGroup?: string | undefined;
+  /** See `Call`. */
+  readonly isLongPoll?: boolean | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -49,6 +55,8 @@ export class NodeChannel {
   readonly health: NodeHealth;
   /** Detects whether the node's host has vanished. */
   readonly host: HostWatch;
+  /** Detects whether the node hangs. */
+  readonly hangs: HungNodeWatch = new HungNodeWatch(this);
   /** Sends the requests of workers that settle jobs and do not wait for the next one. */
   readonly works: RequestCombiner;
   /** `undefined` for a seed until a membership contains it. */
@@ -59,7 +67,9 @@ export class NodeChannel {
   readonly #clock: Clock;
   /** By group. */
   readonly #publishes = new Map<string, RequestCombiner>();
-  readonly #calls: RecordingPool;
+  /** By method: a node reads publishes faster from connections that have carried nothing else, see `servePlainRequests`. */
+  readonly #calls: Readonly<Record<ChannelRequest['method'], Pool>>;
+  readonly #longPolls: Pool;
   readonly #streams: Pool;
 
   /** `tls` is used for https URLs. */
@@ -76,8 +86,10 @@ export class NodeChannel {
       allowH2: false,
       connect: tls?.connector(connectTimeoutMs) ?? { timeout: connectTimeoutMs },
     };
-    this.#calls = new RecordingPool(url, { ...shared, connections: maxConnections, maxResponseSize: maxResponseBytes });
-    // Separate from calls, so that streams cannot occupy all connections. The node limits the number of streams.
+    const forCalls = { ...shared, connections: maxConnections, maxResponseSize: maxResponseBytes };
+    this.#calls = { GET: new Pool(url, forCalls), POST: new Pool(url, forCalls) };
+    // These are separate from short calls, whose connections they would all occupy. The node limits the number of streams.
+    this.#longPolls = new Pool(url, { ...forCalls, connections: maxLongPolls });
     this.#streams = new Pool(url, { ...shared, headersTimeout: 10_000, bodyTimeout: streamSilenceMs });
   }
 
@@ -93,37 +105,28 @@ export class NodeChannel {
 
   /** Sends a request. Throws `NodeFailure`, or the reason with which `signal` was aborted. */
   async request(request: ChannelRequest): Promise<ChannelResponse> {
-    const controller = new AbortController();
-    const abort = (): void => controller.abort(request.signal?.reason);
+    const { method, path, headers, body = null, timeoutMs, signal } = request;
+    signal?.throwIfAborted();
+    const call = new JsonCall(this.host);
+    const abort = (): void => call.abort(new Error('the caller has aborted the call'));
     const timer = setTimeout(() => {
-      controller.abort(
-        new NodeFailure('timeout', `${this.url} did not respond within ${Math.ceil(request.timeoutMs)} ms`),
-      );
-    }, request.timeoutMs);
-    request.signal?.addEventListener('abort', abort, { once: true });
-    if (request.signal?.aborted === true) abort();
-    const options = {
-      method: request.method,
-      path: request.path,
-      headers: request.headers,
-      body: request.body ?? null,
-      signal: controller.signal,
-    };
-    const leaveHost = this.#whenVanished(quietCallMs, () => {
-      controller.abort(this.#vanished(this.#calls.begun.has(options) ? 'timeout' : 'refused'));
-    });
+      call.abort(new NodeFailure('timeout', `${this.url} did not respond within ${Math.ceil(timeoutMs)} ms`));
+    }, timeoutMs);
+    signal?.addEventListener('abort', abort);
+    const leaveHost = this.#whenVanished(quietCallMs, () =>
+      call.abort(this.#vanished(call.isSent ? 'timeout' : 'refused')),
+    );
     try {
-      const { statusCode, headers, body } = await unlessAborted(this.#calls.request(options), controller.signal);
-      this.host.heard();
-      if (headers['connection'] === 'close') this.host.suspect();
-      return { status: statusCode, headers, body: parseJson(await body.text()) };
+      const pool = request.isLongPoll === true ? this.#longPolls : this.#calls[method];
+      pool.dispatch({ method, path, headers, body }, call);
+      return await call.response;
     } catch (error) {
-      if (request.signal?.aborted === true) throw request.signal.reason;
-      throw failureOf(this.url, controller.signal.aborted ? controller.signal.reason : error);
+      signal?.throwIfAborted();
+      throw failureOf(this.url, error);
     } finally {
       clearTimeout(timer);
       leaveHost();
-      request.signal?.removeEventListener('abort', abort);
+      signal?.removeEventListener('abort', abort);
     }
   }
 
@@ -156,7 +159,12 @@ export class NodeChannel {
 
   /** Waits for open calls and closes streams immediately. */
   async close(): Promise<void> {
-    await Promise.all([this.#calls.close(), this.#streams.destroy()]);
+    await Promise.all([
+      this.#calls.GET.close(),
+      this.#calls.POST.close(),
+      this.#longPolls.close(),
+      this.#streams.destroy(),
+    ]);
     this.host.stop();
   }
 
@@ -166,7 +174,7 @@ export class NodeChannel {
       if (this.host.vanished) listener();
       else this.host.suspect();
     };
-    const timer = setInterval(check, everyMs);
+    const timer = setInterval(check, everyMs).unref();
     // `HostWatch` keeps testing a vanished host by itself, so calls need not wait for it.
     if (this.host.vanished) listener();
     return () => clearInterval(timer);
@@ -185,27 +193,4 @@ function unlessAborted<Value>(value: Promise<Value>, signal: AbortSignal): Promi
     if (signal.aborted) report();
   });
   return Promise.race([value, aborted]);
-}
-
-/** A pool that records which requests were sent: the node may have received part of them. */
-class RecordingPool extends Pool {
-  readonly begun = new WeakSet<object>();
-
-  override dispatch(options: Dispatcher.DispatchOptions, handler: Dispatcher.DispatchHandler): boolean {
-    const begin = handler.onRequestStart?.bind(handler);
-    handler.onRequestStart = (controller, context) => {
-      this.begun.add(options);
-      begin?.(controller, context);
-    };
-    return super.dispatch(options, handler);
-  }
-}
-
-function parseJson(text: string): unknown {
-  if (text === '') return undefined;
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }

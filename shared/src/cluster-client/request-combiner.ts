@@ -67,6 +67,7 @@ export class RequestCombiner {
   #lastSize = 1;
   #lastEndMs = Number.NEGATIVE_INFINITY;
   #timer: NodeJS.Timeout | undefined;
+  #immediate: NodeJS.Immediate | undefined;
   #knowsBatchesFromMs = 0;
 
   constructor(send: (request: ChannelRequest) => Promise<ChannelResponse>, clock: Clock, combination = publishes) {
@@ -102,8 +103,8 @@ export class RequestCombiner {
   }
 
   #sendSoon(): void {
-    this.#timer ??= setTimeout(() => this.#sendWaiting(), maxWaitMs);
-    if (this.#isGroupComplete) setImmediate(() => this.#sendWaiting());
+    if (this.#isGroupComplete) this.#immediate ??= setImmediate(() => this.#sendWaiting());
+    else this.#timer ??= setTimeout(() => this.#sendWaiting(), maxWaitMs);
   }
 
   /**
@@ -119,18 +120,20 @@ export class RequestCombiner {
   #sendWaiting(): void {
     clearTimeout(this.#timer);
     this.#timer = undefined;
-    if (this.#waiting.length === 0) return;
+    this.#immediate = undefined;
+    while (this.#waiting.length > 0) this.#sendTogether(this.#take());
+  }
+
+  #sendTogether(waiting: readonly Waiting[]): void {
     const request = { startedMs: this.#clock.monotonicMs() };
     this.#underWay.add(request);
-    const next = this.#take();
-    void this.#deliver(next).finally(() => {
+    void this.#deliver(waiting).then(() => {
       this.#underWay.delete(request);
-      this.#lastSize = next.length;
+      this.#lastSize = waiting.length;
       this.#lastEndMs = this.#clock.monotonicMs();
       // The callers that have just got their responses may send their next requests in this turn of the event loop.
       if (this.#waiting.length > 0) this.#sendSoon();
     });
-    if (this.#waiting.length > 0) this.#sendSoon();
   }
 
   /** Removes and returns those that are sent next. */
@@ -145,9 +148,9 @@ export class RequestCombiner {
 
   /** Never rejects. */
   async #deliver(waiting: readonly Waiting[]): Promise<void> {
-    const [first, ...others] = waiting;
+    const [first] = waiting;
     if (first === undefined) return;
-    if (others.length === 0) return this.#sendAlone(waiting);
+    if (waiting.length === 1) return this.#sendAlone(waiting);
     try {
       const response = await this.#send({
         ...first.request,
@@ -202,8 +205,9 @@ function batchOf(waiting: readonly Waiting[], { list }: Combination): string {
 
 function responsesIn({ status, body }: ChannelResponse): ChannelResponse[] {
   const parsed = status === 200 ? publishBatchResponseSchema.safeParse(body) : undefined;
-  return (parsed?.data?.responses ?? []).map(({ retryAfter, ...response }) => ({
-    ...response,
+  return (parsed?.data?.responses ?? []).map(({ status, body, retryAfter }) => ({
+    status,
+    body,
     headers: { 'retry-after': retryAfter },
   }));
 }
