@@ -39,7 +39,7 @@ export class RequestContext {
   /** What the cache did for the request, on routes with a cache. */
   cache: CacheVerdict | undefined = undefined;
   /** Called with the upstream's response before the client gets it. */
-  onResponse: ((response: Pick<UpstreamResponse, 'status' | 'headers'>) => void) | undefined = undefined;
+  readonly onResponse: ((response: Pick<UpstreamResponse, 'status' | 'headers'>) => void)[] = [];
   /** The cost that the upstream reported. */
   cost = 0;
   /** Upstream instances that got the request, in order. */

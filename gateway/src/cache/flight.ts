@@ -21,8 +21,7 @@ export class Flight {
   #timeout: Promise<'late'> | undefined = undefined;
   #timer: NodeJS.Timeout | undefined = undefined;
   #waiting = 0;
-  /** Called when no request waits any more. */
-  onAbandoned: () => void = () => {};
+  #onAbandoned: (() => void) | undefined = undefined;
 
   constructor(parts: {
     readonly uri: string;
@@ -47,6 +46,11 @@ export class Flight {
     return this.#waiting;
   }
 
+  /** Calls `listener` when no request waits any more, instead of any earlier listener. */
+  onAbandoned(listener: () => void): void {
+    this.#onAbandoned = listener;
+  }
+
   /** Adds a waiting request, until the returned function is called. */
   join(): () => void {
     let isJoined = true;
@@ -55,7 +59,7 @@ export class Flight {
       if (!isJoined) return;
       isJoined = false;
       this.#waiting--;
-      if (this.#waiting === 0) this.onAbandoned();
+      if (this.#waiting === 0) this.#onAbandoned?.();
     };
   }
 

@@ -67,7 +67,7 @@ export class LeadingRead {
     try {
       const { exchange, response: pending } = read.fetch(stored === undefined ? [] : conditionsFor(stored.headers));
       read.client.onSent(exchange);
-      flight.onAbandoned = () => exchange.cancel();
+      flight.onAbandoned(() => exchange.cancel());
       read.client.onFinished(flight.join());
       const response = await pending;
       if (response.status === 304 && stored !== undefined) {
@@ -137,7 +137,7 @@ export class LeadingRead {
     const copy = new CopiedStream(body, maxEntryBytes, (whole) =>
       whole === undefined ? flight.settle('unshared') : save(whole),
     );
-    flight.onAbandoned = () => copy.cancel();
+    flight.onAbandoned(() => copy.cancel());
     // If this client disconnects, the transfer continues for the waiting requests.
     this.#read.client.onFinished(() => {
       if (flight.waiting > 0) copy.continueWithoutClient();

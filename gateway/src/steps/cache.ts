@@ -35,7 +35,7 @@ export function cacheResponses(cache: ResponseCache, forwarder: Forwarder, clock
     const uri = absoluteUri(request);
     if (route === undefined || uri === undefined || context.upgrade !== undefined) return next();
     if (!safeMethods.includes(method)) {
-      context.onResponse = (upstreamResponse) => cache.invalidate(uri, upstreamResponse);
+      context.onResponse.push((upstreamResponse) => cache.invalidate(uri, upstreamResponse));
       return next();
     }
     if (!route.config.cache) return next();
@@ -60,7 +60,7 @@ export function cacheResponses(cache: ResponseCache, forwarder: Forwarder, clock
     // Most requests for uncacheable responses end here, without waiting for each other.
     if (cached === 'uncacheable') return bypass('bypass');
     if (method === 'HEAD') {
-      context.onResponse = (upstreamResponse) => cache.updateFromHead(query, upstreamResponse);
+      context.onResponse.push((upstreamResponse) => cache.updateFromHead(query, upstreamResponse));
       return bypass('method');
     }
     return readShared(cache, read(), request, response, clock);

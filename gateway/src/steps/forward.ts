@@ -30,7 +30,7 @@ export function forward(forwarder: Forwarder, clock: Clock): Step {
       context.responseStartedMs = clock.monotonicMs();
       const charging = chargeCost(upstreamResponse, context);
       if (charging !== undefined) await charging;
-      context.onResponse?.(upstreamResponse);
+      for (const listener of context.onResponse) listener(upstreamResponse);
       deliverResponse(upstreamResponse, request, response);
     } catch (error) {
       if (!(error instanceof ClientDisconnected)) throw error;

@@ -82,7 +82,7 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
     this.#startedMs = startedMs;
     this.timeoutTicks = IdleTimeouts.timeoutTicks(idleTimeoutMs);
     owner.idleTimeouts.add(this);
-    if (request.body instanceof StreamedBody) request.body.onProgress = () => this.#recordActivity();
+    if (request.body instanceof StreamedBody) request.body.onProgress(() => this.#recordActivity());
   }
 
   /** The request on its way to the instance. It is set after the attempt was created. */
@@ -230,8 +230,7 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
   }
 
   #bufferedBody(): Buffer {
-    const [first = noBytes, ...rest] = this.#buffered;
-    return rest.length === 0 ? first : Buffer.concat(this.#buffered);
+    return this.#buffered.length <= 1 ? (this.#buffered[0] ?? noBytes) : Buffer.concat(this.#buffered);
   }
 
   #abort(error: GrapevineError): void {

@@ -58,13 +58,12 @@ export function readBody(request: EdgeRequest, maxBytes: number): RequestBody | 
 
 /** A long body that is streamed. Destroying it does not affect the client's connection. */
 export class StreamedBody extends Readable {
-  /** Called for each chunk from the client. */
-  onProgress: () => void = () => {};
   readonly #request: EdgeRequest;
   readonly #maxBytes: number;
   /** Follows the messages of a call. Their number is not limited, so the limit applies to each of them. */
   readonly #messages: MessageBoundary | undefined;
   #bytes = 0;
+  #onProgress: (() => void) | undefined;
 
   constructor(request: EdgeRequest, chunks: readonly Buffer[], maxBytes: number) {
     super();
@@ -89,6 +88,11 @@ export class StreamedBody extends Readable {
     return !this.#request.complete && !this.#request.body.isPaused();
   }
 
+  /** Calls `listener` for each chunk from the client, instead of any earlier listener. */
+  onProgress(listener: () => void): void {
+    this.#onProgress = listener;
+  }
+
   override _read(): void {
     this.#request.body.resume();
   }
@@ -103,7 +107,7 @@ export class StreamedBody extends Readable {
   readonly #onChunk = (chunk: Buffer): void => {
     this.#messages?.read(chunk);
     this.#bytes = this.#messages?.longest ?? this.#bytes + chunk.length;
-    this.onProgress();
+    this.#onProgress?.();
     if (this.#bytes > this.#maxBytes) this.destroy(tooLarge(this.#maxBytes));
     else if (!this.push(chunk)) this.#request.body.pause();
   };
