@@ -46,13 +46,13 @@ function recordsOf(reader: KeyValueReader, index: number, run: SortedRun, number
 
 /** The records between `above` and `below` that are in ascending order. */
 function inOrder(chunk: Uint8Array, above: Uint8Array | undefined, below: Uint8Array | undefined): Uint8Array {
-  const kept: Uint8Array[] = [];
-  let last = above;
+  const kept: number[] = [];
   for (let at = 0; at < chunk.length; at += recordBytes) {
-    if (last !== undefined && compareAt(chunk, at, last, 0, recordBytes) < 0) continue;
+    const previous = kept.length === 0 ? above : chunk;
+    if (previous !== undefined && compareAt(chunk, at, previous, kept.at(-1) ?? 0, recordBytes) < 0) continue;
     if (below !== undefined && compareAt(chunk, at, below, 0, recordBytes) > 0) continue;
-    last = chunk.subarray(at, at + recordBytes);
-    kept.push(last);
+    kept.push(at);
   }
-  return kept.length * recordBytes === chunk.length ? chunk : new Uint8Array(Buffer.concat(kept));
+  if (kept.length * recordBytes === chunk.length) return chunk;
+  return new Uint8Array(Buffer.concat(kept.map((at) => chunk.subarray(at, at + recordBytes))));
 }
