@@ -13,6 +13,8 @@ export interface Appender {
 }
 
 const messages = 40_000;
+/** Code that runs once per commit is optimized only after thousands of them. */
+const warmUpMessages = 300_000;
 const inFlight = 64;
 const body = 'm'.repeat(256);
 
@@ -27,12 +29,13 @@ export const append: Benchmark = {
       targets: [{ against: 'Redis Streams, appendfsync always', must: 1.5, aim: 3 }],
     },
   ],
-  rounds: 7,
-  prepare: async () => {
+  rounds: 15,
+  prepare: async (quick) => {
     installRivals((line) => console.error(line));
     const folder = mkdtempSync(join(tmpdir(), 'grapevine-bench-'));
     const redis = await RedisAppender.start(folder);
     const node = await NodeAppender.open(join(folder, 'node'));
+    if (!quick) for (const appender of [redis, node]) await appendAll(appender, warmUpMessages);
     return {
       contenders: [contender('grapevine store', node), contender('Redis Streams, appendfsync always', redis)],
       close: async () => {

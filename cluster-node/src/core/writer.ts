@@ -1,10 +1,10 @@
 import { toHex } from '@grapevine/shared/log/bytes.ts';
-import { type Entry, encodeEntries } from '@grapevine/shared/log/entry.ts';
+import type { Entry } from '@grapevine/shared/log/entry.ts';
 import { type HeadSigner, headBytes } from '@grapevine/shared/log/head.ts';
 import { type HybridClock, hlcToHex } from '@grapevine/shared/log/hlc.ts';
 import { hashAt } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { CheckedSegment } from '../store/log-store.ts';
-import { encodeSegment, maxSegmentRecords, type SegmentRecord } from '../wire/segment.ts';
+import { beginSegment, maxSegmentRecords } from '../wire/segment.ts';
 import type { LogTips } from './log-tips.ts';
 
 /** A message that a client publishes, before it has a position in a log. */
@@ -49,6 +49,8 @@ export interface PlacedPublish extends Omit<Publish, 'drafts'> {
 const segmentBytes = 64 * 1024;
 /** Upper bound for everything in an entry except its body and texts. */
 const entryOverheadBytes = 64;
+/** The positions in a segment. Converting one takes longer than adding it to a clock value. */
+const ticks = Array.from({ length: maxSegmentRecords }, (_, i) => BigInt(i));
 
 /** Returns the size for which `draft` counts in queues and segments. It is slightly more than its encoding takes. */
 export function draftBytes(draft: EntryDraft): number {
@@ -107,12 +109,12 @@ export class Writer {
     const segments = groupForSegments(taken).map((group) => this.#signSegment(group, wallMs, placements));
     let at = 0;
     // Naming the members is several times faster than copying all but one.
-    const placed = taken.map(({ ticket, drafts, acks, deadlineMs, isRecord }): PlacedPublish => {
+    const placed = taken.map(({ ticket, drafts, acks, deadlineMs, isRecord = false }): PlacedPublish => {
       const end = at + drafts.length;
       const hasKeys = drafts.some(({ idempotencyKey }) => idempotencyKey !== undefined);
-      const own = { ticket, acks, deadlineMs, placements: placements.slice(at, end), hasKeys };
+      const own = placements.slice(at, end);
       at = end;
-      return isRecord === undefined ? own : { ...own, isRecord };
+      return { ticket, acks, deadlineMs, placements: own, hasKeys, isRecord };
     });
     return { segments, placed };
   }
@@ -133,20 +135,19 @@ export class Writer {
     const { origin, publicKey } = this.#signer;
     const firstSeq = this.#tips.size(origin);
     const firstHlc = this.#clock.tick(wallMs, drafts.length);
-    let hlc = firstHlc;
-    const entries = drafts.map((draft, i) => entryOf(draft, origin, firstSeq + i, hlc++));
-    const records = encodeEntries(entries).map((bytes): SegmentRecord => ({ kind: 'entry', bytes }));
+    const entries = drafts.map((draft, i) => entryOf(draft, origin, firstSeq + i, firstHlc + (ticks[i] ?? 0n)));
+    const { records, close } = beginSegment(entries);
     const { frontier, leafHashes, nodes } = this.#tips.grow(origin, records);
     const size = frontier.size;
     const head = { origin, size, root: frontier.root(), hlc: firstHlc + BigInt(drafts.length - 1) };
     const signed = { ...head, publicKey, signature: this.#signer.sign(headBytes(head)) };
-    const segment = { origin, firstSeq, head: signed, records };
+    const segment = close(signed);
     this.#tips.advance(origin, frontier);
     entries.forEach((entry, i) => {
       // Parts of one long text would be cheaper here, but `JSON.stringify` would take twice as long for the whole response.
       placements.push({ id: toHex(hashAt(leafHashes, i)), seq: entry.seq, hlc: hlcToHex(entry.hlc) });
     });
-    return { segment: { ...segment, bytes: encodeSegment(segment) }, entries, leafHashes, nodes };
+    return { segment, entries, leafHashes, nodes };
   }
 }
 

@@ -1,4 +1,5 @@
-import { compareBytes, toHex } from '@grapevine/shared/log/bytes.ts';
+import { compareBytes } from '@grapevine/shared/log/bytes.ts';
+import { ChangeMap } from './change-map.ts';
 import type { Change, KeyRange, KeyValue, KeyValueReader, Table } from './key-value.ts';
 
 /**
@@ -7,15 +8,14 @@ import type { Change, KeyRange, KeyValue, KeyValueReader, Table } from './key-va
  */
 export class Batch implements KeyValueReader {
   #base: KeyValueReader;
-  /** By table, then by the key in hex. */
-  readonly #changes = new Map<Table, Map<string, Change>>();
+  readonly #changes = new Map<Table, ChangeMap>();
 
   constructor(base: KeyValueReader) {
     this.#base = base;
   }
 
   get(table: Table, key: Uint8Array): Uint8Array | undefined {
-    const change = this.#changes.get(table)?.get(toHex(key));
+    const change = this.#changes.get(table)?.get(key);
     return change === undefined ? this.#base.get(table, key) : change.value;
   }
 
@@ -30,10 +30,10 @@ export class Batch implements KeyValueReader {
   add(change: Change): void {
     let ofTable = this.#changes.get(change.table);
     if (ofTable === undefined) {
-      ofTable = new Map();
+      ofTable = new ChangeMap();
       this.#changes.set(change.table, ofTable);
     }
-    ofTable.set(toHex(change.key), change);
+    ofTable.set(change);
   }
 
   *range(table: Table, range: KeyRange): Generator<KeyValue> {

@@ -3,7 +3,7 @@ import { stat } from 'node:fs/promises';
 import { platform } from 'node:os';
 import { basename, join } from 'node:path';
 import { blockBytes, fileBytes, journalNames, paddedLength, recordHeaderBytes, sealRecord } from './journal-format.ts';
-import { PageAlignedMemory } from './page-aligned.ts';
+import { pageAlignedBuffer } from './page-aligned.ts';
 
 interface JournalFile {
   readonly path: string;
@@ -36,7 +36,7 @@ export class JournalWriter {
   #durable: Promise<void> = Promise.resolve();
   /** One promise for each record being written, oldest first. */
   readonly #underWay: Promise<void>[] = [];
-  readonly #memory = Array.from({ length: maxRecordsUnderWay }, () => new PageAlignedMemory());
+  readonly #memory = Array.from({ length: maxRecordsUnderWay }, () => pageAlignedBuffer(fileBytes));
   /** Settles once the file that is not in use has been wiped. */
   #wiped: Promise<void> = Promise.resolve();
 
@@ -87,17 +87,14 @@ export class JournalWriter {
     if (memory === undefined) throw new RangeError(`Expected fewer than ${maxRecordsUnderWay} records under way.`);
     if (!this.#fits(payloadBytes)) this.#changeFile();
     const sequence = ++this.#newest;
-    const record = memory.take(paddedLength(payloadBytes));
+    const record = memory.subarray(0, paddedLength(payloadBytes));
     fill(record.subarray(recordHeaderBytes, recordHeaderBytes + payloadBytes));
     sealRecord(record, this.#salt, { sequence, confirmed: this.#confirmed, payloadBytes });
     const written = writeAt(this.#active.descriptor, record, this.#at);
     this.#at += record.length;
     this.#active.wipedFrom = Math.max(this.#active.wipedFrom, this.#at);
     this.#active.newest = sequence;
-    this.#durable = this.#confirm(sequence, written, this.#durable).finally(() => {
-      this.#memory.push(memory);
-      this.#underWay.shift();
-    });
+    this.#durable = this.#confirm(sequence, memory, written, this.#durable);
     this.#underWay.push(this.#durable);
     return this.#durable;
   }
@@ -125,10 +122,16 @@ export class JournalWriter {
   }
 
   /** Waits for both promises even if one rejects, because the memory must not change before its write has ended. */
-  async #confirm(sequence: number, written: Promise<void>, before: Promise<void>): Promise<void> {
-    const outcomes = await Promise.allSettled([before, written]);
-    for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
-    this.#confirmed = sequence;
+  async #confirm(sequence: number, memory: Buffer, written: Promise<void>, before: Promise<void>): Promise<void> {
+    try {
+      await written.catch(ignore);
+      await before;
+      await written;
+      this.#confirmed = sequence;
+    } finally {
+      this.#memory.push(memory);
+      this.#underWay.shift();
+    }
   }
 
   #changeFile(): void {
@@ -151,7 +154,7 @@ function openFile(path: string, newest: number): JournalFile {
 }
 
 async function wipeFile(file: JournalFile): Promise<void> {
-  const wiped = new PageAlignedMemory().take(wipeBytes).fill(wipedByte);
+  const wiped = pageAlignedBuffer(wipeBytes).fill(wipedByte);
   for (let at = blockBytes; at < file.wipedFrom; at += wipeBytes) {
     await writeAt(file.descriptor, wiped.subarray(0, Math.min(wipeBytes, file.wipedFrom - at)), at);
   }

@@ -86,7 +86,8 @@ export function tilesOf(origin: string): KeyRange {
 }
 
 export function topicKey(topic: string): Uint8Array {
-  return textEncoder.encode(topic);
+  // Unlike `TextEncoder`, it allocates no buffer for each key.
+  return Buffer.from(topic);
 }
 
 export function topicOfKey(key: Uint8Array): string {

@@ -2,8 +2,6 @@ import { compareAt, copyRecord, type Place, prefixBytes, recordBytes, writeRecor
 
 /** Keeps at least half of the slots free, so that searches for a free one stay short. */
 const slotsPerRecord = 2;
-/** Greater than every record number. */
-const numbers = 0x1_0000;
 
 /** The newest records of an index, in a hash table of fixed size. Its typed arrays cost the garbage collector nothing. */
 export class Memtable {
@@ -48,42 +46,32 @@ export class Memtable {
 
   /** All records in order, concatenated. */
   sorted(): Uint8Array {
-    const order = this.#roughOrder();
     const sorted = new Uint8Array(this.#size * recordBytes);
     const [from, to] = [new Uint32Array(this.#records.buffer), new Uint32Array(sorted.buffer)];
-    for (let place = 0; place < order.length; place++) {
-      const number = order[place] ?? 0;
-      let at = place * recordBytes;
-      // Insertion sort. It hardly moves anything, because few records agree in all bits that the rough order considers.
-      while (at > 0 && compareAt(sorted, at - recordBytes, this.#records, number * recordBytes, recordBytes) > 0) {
-        sorted.copyWithin(at, at - recordBytes, at);
-        at -= recordBytes;
+    let count = 0;
+    for (let slot = 0; slot < this.#slots.length; slot++) {
+      const number = (this.#slots[slot] ?? 0) - 1;
+      if (number === -1) continue;
+      let place = count++;
+      // Insertion sort. It hardly moves anything, because most records are in their first slot or close to it.
+      for (
+        ;
+        place > 0 && compareAt(sorted, (place - 1) * recordBytes, this.#records, number * recordBytes, recordBytes) > 0;
+        place--
+      ) {
+        copyRecord(to, place - 1, to, place);
       }
-      copyRecord(from, number, to, at / recordBytes);
+      copyRecord(from, number, to, place);
     }
     return sorted;
   }
 
-  /**
-   * Record numbers, ordered by the first 32 bits of the records. Each sort key combines these bits with the number, so the
-   * engine sorts plain numbers. That is ten times faster than a comparison function.
-   */
-  #roughOrder(): Float64Array {
-    const order = new Float64Array(this.#size);
-    const view = new DataView(this.#records.buffer);
-    for (let number = 0; number < order.length; number++) {
-      order[number] = view.getUint32(number * recordBytes) * numbers + number;
-    }
-    order.sort();
-    return order.map((key) => key % numbers);
-  }
-
-  /** Records begin with a hash, so their first bytes are evenly distributed. */
+  /** Records begin with a hash, so their first bits are evenly distributed. Slots are in the order of these bits. */
   #firstSlot(prefix: Uint8Array): number {
-    return (((prefix[0] ?? 0) << 8) | (prefix[1] ?? 0)) % this.#slots.length;
+    return ((((prefix[0] ?? 0) << 8) | (prefix[1] ?? 0)) * this.#slots.length) >>> 16;
   }
 
   #nextSlot(slot: number): number {
-    return (slot + 1) % this.#slots.length;
+    return (slot + 1) & (this.#slots.length - 1);
   }
 }

@@ -2,16 +2,10 @@
 const unitBytes = 65_536;
 
 /**
- * Memory that starts at a page boundary, as O_DIRECT requires. Buffers start anywhere, but WebAssembly memory is mapped in
- * pages.
+ * Returns memory that starts at a page boundary, as O_DIRECT requires. Buffers start anywhere, but WebAssembly memory is mapped in
+ * pages. Pages that are never used take no space.
  */
-export class PageAlignedMemory {
-  readonly #memory = new WebAssembly.Memory({ initial: 1 });
-
-  /** Returns the first `bytes` bytes. Earlier views become invalid. */
-  take(bytes: number): Buffer {
-    const missing = bytes - this.#memory.buffer.byteLength;
-    if (missing > 0) this.#memory.grow(Math.ceil(missing / unitBytes));
-    return Buffer.from(this.#memory.buffer, 0, bytes);
-  }
+export function pageAlignedBuffer(bytes: number): Buffer {
+  const { buffer } = new WebAssembly.Memory({ initial: Math.ceil(bytes / unitBytes) });
+  return Buffer.from(buffer, 0, bytes);
 }

@@ -29,15 +29,17 @@ const recordWords = recordBytes / 4;
 
 /** Copies record `fromNumber` of `from` to place `toNumber` of `to`. Creating two views for `set` would cost more than copying four words. */
 export function copyRecord(from: Uint32Array, fromNumber: number, to: Uint32Array, toNumber: number): void {
-  const [fromAt, toAt] = [fromNumber * recordWords, toNumber * recordWords];
+  const fromAt = fromNumber * recordWords;
+  const toAt = toNumber * recordWords;
   for (let i = 0; i < recordWords; i++) to[toAt + i] = from[fromAt + i] ?? 0;
 }
 
-/** Returns the first six bytes at `at` as a number, which orders most records. */
+/** Greater than `roughOrderOf` any record. */
+export const afterAllRecords = 1 << 24;
+
+/** Returns the first three bytes at `at` as a small integer, which orders most records. */
 export function roughOrderOf(records: Uint8Array, at: number): number {
-  const first = ((records[at] ?? 0) << 16) | ((records[at + 1] ?? 0) << 8) | (records[at + 2] ?? 0);
-  const second = ((records[at + 3] ?? 0) << 16) | ((records[at + 4] ?? 0) << 8) | (records[at + 5] ?? 0);
-  return first * 0x100_0000 + second;
+  return ((records[at] ?? 0) << 16) | ((records[at + 1] ?? 0) << 8) | (records[at + 2] ?? 0);
 }
 
 export function placeOf(record: Uint8Array): Place {

@@ -10,9 +10,12 @@
  * - S1: the records of a run are strictly ascending, also across its chunks.
  * - S2: all input records up to the output's last record are in the output too.
  */
+
+import { pooledBytes } from '@grapevine/shared/log/pooled-bytes.ts';
+import { wordsOf } from '@grapevine/shared/merkle/words.ts';
 import type { Batch } from './batch.ts';
 import { chunkKey } from './keys.ts';
-import { compareAt, copyRecord, recordBytes, roughOrderOf } from './place-record.ts';
+import { afterAllRecords, compareAt, copyRecord, recordBytes, roughOrderOf } from './place-record.ts';
 import { type Manifest, readManifest, type SortedRun, writeManifest } from './run-manifest.ts';
 import { readChunk, recordsPerChunk } from './run-search.ts';
 
@@ -97,8 +100,8 @@ function mergeStep(
 
 /** The next records of all cursors in order: a full chunk, or the rest. */
 function nextChunk(cursors: readonly RunCursor[]): Uint8Array {
-  const chunk = new Uint8Array(chunkBytes);
-  const words = new Uint32Array(chunk.buffer);
+  const chunk = pooledBytes(chunkBytes);
+  const words = wordsOf(chunk);
   let records = 0;
   while (records < recordsPerChunk) {
     const least = leastOf(cursors);
@@ -113,7 +116,7 @@ function nextChunk(cursors: readonly RunCursor[]): Uint8Array {
 function leastOf(cursors: readonly RunCursor[]): RunCursor | undefined {
   let least: RunCursor | undefined;
   for (const cursor of cursors) {
-    if (cursor.order === Number.POSITIVE_INFINITY) continue;
+    if (cursor.order === afterAllRecords) continue;
     if (least === undefined || cursor.order < least.order) least = cursor;
     else if (cursor.order === least.order && cursor.isBefore(least)) least = cursor;
   }
@@ -127,11 +130,11 @@ class RunCursor {
   readonly #index: number;
   #number: number;
   /** `at` is the offset of the current record in `chunk`. */
-  chunk = new Uint8Array(0);
-  words = new Uint32Array(0);
+  chunk: Uint8Array = new Uint8Array(0);
+  words: Uint32Array = new Uint32Array(0);
   at = 0;
-  /** `roughOrderOf` the current record; infinite at the end. Comparing numbers takes a fraction of the time of comparing bytes. */
-  order = Number.POSITIVE_INFINITY;
+  /** `roughOrderOf` the current record, or `afterAllRecords`. Comparing numbers takes a fraction of the time of comparing bytes. */
+  order = afterAllRecords;
 
   /** Starts after the record `after`. */
   constructor(batch: Batch, index: number, run: SortedRun, after: Uint8Array | undefined) {
@@ -174,11 +177,10 @@ class RunCursor {
 
   #read(): void {
     this.at = 0;
-    this.order = Number.POSITIVE_INFINITY;
+    this.order = afterAllRecords;
     if (this.done) return;
-    // A copy begins at a multiple of four bytes, as words require.
-    this.chunk = new Uint8Array(readChunk(this.#batch, this.#index, this.run, this.#number));
-    this.words = new Uint32Array(this.chunk.buffer);
+    this.chunk = readChunk(this.#batch, this.#index, this.run, this.#number);
+    this.words = wordsOf(this.chunk);
     this.order = roughOrderOf(this.chunk, 0);
   }
 }

@@ -14,7 +14,7 @@
  */
 import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/log/bytes.ts';
 import { DecodeError } from '@grapevine/shared/log/decode-error.ts';
-import { decodeEntry, maxEntryBytes } from '@grapevine/shared/log/entry.ts';
+import { decodeEntry, type Entry, maxEntryBytes, writeEntry } from '@grapevine/shared/log/entry.ts';
 import { originLength, type SignedHead } from '@grapevine/shared/log/head.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import { type ArchivedRecord, archivedEntry, type LocalEntry } from './archived-record.ts';
@@ -66,18 +66,50 @@ export function encodeSegment(segment: Omit<Segment, 'bytes'>): Uint8Array {
   if (error !== undefined) throw new RangeError(error);
   const length = headerBytes + recordBytes;
   const writer = new ByteWriter(length, length);
-  writer.u8(version);
-  writer.hex(segment.origin);
-  writer.u48(firstSeq);
-  writer.u16(records.length);
-  writer.u48(head.size);
-  writer.bytes(head.root);
-  writer.u64(head.hlc);
-  writer.bytes(head.publicKey);
-  writer.bytes(head.signature);
+  writeHeader(writer, segment);
   for (const record of records) writeRecord(writer, record);
   if (writer.length !== length) throw new RangeError('A hash, key or signature of the segment has the wrong length.');
   return writer.take();
+}
+
+// One of each is enough for all calls, because encoding is synchronous.
+const entryWriter = new ByteWriter(headerBytes + entryHeaderBytes + maxEntryBytes, maxSharedRecordBytes);
+const headerWriter = new ByteWriter(headerBytes);
+const blankHeader = new Uint8Array(headerBytes);
+
+/**
+ * Encodes new entries directly into the bytes of their segment, whose head depends on their hashes. `close` adds it. Both steps throw like
+ * `encodeEntry` and `encodeSegment`.
+ */
+export function beginSegment(
+  entries: readonly Entry[],
+): Pick<Segment, 'records'> & { close(head: SignedHead): Segment } {
+  entryWriter.reset();
+  entryWriter.bytes(blankHeader);
+  const lengths = entries.map((entry) => {
+    entryWriter.u8(entryKind);
+    entryWriter.u32(0);
+    const start = entryWriter.length;
+    writeEntry(entryWriter, entry);
+    entryWriter.setU32(start - 4, entryWriter.length - start);
+    return entryWriter.length - start;
+  });
+  const bytes = entryWriter.finishPooled();
+  let end = headerBytes;
+  const records = lengths.map((length): SegmentRecord => {
+    end += entryHeaderBytes + length;
+    return { kind: 'entry', bytes: bytes.subarray(end - length, end) };
+  });
+  const close = (head: SignedHead): Segment => {
+    const segment = { origin: head.origin, firstSeq: entries[0]?.seq ?? 0, head, records, bytes };
+    const error = limitError(segment.firstSeq, head.size, records.length, bytes.length - headerBytes);
+    if (error !== undefined) throw new RangeError(error);
+    headerWriter.reset();
+    writeHeader(headerWriter, segment);
+    bytes.set(headerWriter.take());
+    return segment;
+  };
+  return { records, close };
 }
 
 /**
@@ -190,6 +222,18 @@ function limitError(firstSeq: number, size: number, count: number, recordBytes: 
     return `Expected at most ${maxSharedRecordBytes} bytes in ${count} records, found ${recordBytes}.`;
   }
   return undefined;
+}
+
+function writeHeader(writer: ByteWriter, { origin, firstSeq, head, records }: Omit<Segment, 'bytes'>): void {
+  writer.u8(version);
+  writer.hex(origin);
+  writer.u48(firstSeq);
+  writer.u16(records.length);
+  writer.u48(head.size);
+  writer.bytes(head.root);
+  writer.u64(head.hlc);
+  writer.bytes(head.publicKey);
+  writer.bytes(head.signature);
 }
 
 function recordLength(record: SegmentRecord): number {

@@ -1,6 +1,6 @@
 /** Reads and writes big-endian fields with bounds checks. All formats on disk and on the wire use it. */
 import { DecodeError } from './decode-error.ts';
-import { pooledBytes } from './pooled-bytes.ts';
+import { maxPooledBytes, pooledBytes } from './pooled-bytes.ts';
 
 const two32 = 0x1_0000_0000;
 /** Length up to which a loop is faster than `TextEncoder` or `set`. */
@@ -231,6 +231,13 @@ export class ByteWriter {
     this.#put16(at - 2, this.#length - at);
   }
 
+  /** Overwrites a field at the offset `at` whose value was not known when it was written. */
+  setU32(at: number, value: number): void {
+    requireField(at, this.#length - 4);
+    requireField(value, 0xffff_ffff);
+    this.#put32(at, value);
+  }
+
   /** Returns a copy of the written bytes. */
   finish(): Uint8Array {
     return this.#buffer.slice(0, this.#length);
@@ -238,6 +245,7 @@ export class ByteWriter {
 
   /** Like `finish`, but faster. Only for bytes that are dropped soon: see `pooledBytes`. */
   finishPooled(): Uint8Array {
+    if (this.#length > maxPooledBytes) return this.finish();
     const bytes = pooledBytes(this.#length);
     if (bytes.length > maxLoopedLength) bytes.set(this.#buffer.subarray(0, bytes.length));
     else for (let i = 0; i < bytes.length; i++) bytes[i] = this.#buffer[i] ?? 0;

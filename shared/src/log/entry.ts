@@ -73,50 +73,18 @@ export const maxEntryBytes =
   (4 + entryLimits.body);
 
 /**
- * Entries that are encoded together share buffers of about this many bytes. Allocating a buffer for each entry would take
- * most of the time.
- */
-const sharedBytes = 64 * 1024;
-
-// One writer is enough for all calls, because encoding is synchronous.
-const writer = new ByteWriter(sharedBytes + maxEntryBytes, sharedBytes);
-
-/**
  * Returns the canonical encoding of `entry`. For fields that the publisher sets, throws a `GrapevineError` (`INVALID_TOPIC`,
  * `PAYLOAD_TOO_LARGE`, `INVALID_ARGUMENT`) with the name of the field that is outside `entryLimits`. Throws `RangeError` for
  * an invalid origin, seq or hlc, which the node sets.
  */
 export function encodeEntry(entry: Entry): Uint8Array {
-  writer.reset();
-  writeEntry(entry);
+  const writer = new ByteWriter(maxEntryBytes);
+  writeEntry(writer, entry);
   return writer.finish();
 }
 
-/** Encodes several entries, several times faster than `encodeEntry`. The results share memory. */
-export function encodeEntries(entries: readonly Entry[]): Uint8Array[] {
-  const encoded: Uint8Array[] = [];
-  let ends: number[] = [];
-  const cut = (): void => {
-    const { buffer, byteOffset } = writer.finishPooled();
-    let start = 0;
-    for (const end of ends) {
-      encoded.push(new Uint8Array(buffer, byteOffset + start, end - start));
-      start = end;
-    }
-    writer.reset();
-    ends = [];
-  };
-  writer.reset();
-  for (const entry of entries) {
-    writeEntry(entry);
-    ends.push(writer.length);
-    if (writer.length >= sharedBytes) cut();
-  }
-  cut();
-  return encoded;
-}
-
-function writeEntry(entry: Entry): void {
+/** Appends what `encodeEntry` returns to `writer`, and throws like it. */
+export function writeEntry(writer: ByteWriter, entry: Entry): void {
   requirePublishable(entry);
   const headers = headersOf(entry);
   writer.u8(version);

@@ -1,7 +1,7 @@
 /** As much as Node's own pool for small buffers. */
 const poolBytes = 64 * 1024;
 /** For more bytes, filling them takes longer than getting their own memory. */
-const maxPooledBytes = 4_096;
+export const maxPooledBytes = 4_096;
 const alignment = 8;
 
 let pool = new ArrayBuffer(0);

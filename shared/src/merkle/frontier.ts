@@ -71,7 +71,8 @@ export class Frontier {
     this.#size += leafHashes.length / hashLength;
     for (let level = 0, run = leafHashes; run.length > 0; level++) {
       onComplete?.(level, first, run);
-      run = this.#hash.parents(this.#pairUp(level, run));
+      const pairs = this.#pairUp(level, run);
+      run = pairs.length === 0 ? pairs : this.#hash.parents(pairs);
       first = half(first);
     }
   }
