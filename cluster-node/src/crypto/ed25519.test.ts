@@ -1,7 +1,11 @@
 import assert from 'node:assert/strict';
+import { hash } from 'node:crypto';
 import { test } from 'node:test';
 import { type Head, headBytes, nobleHeadVerifier, type SignedHead } from '@grapevine/shared/log/head.ts';
-import { generateOriginKey, nodeHeadVerifier, signerFromKey } from './ed25519.ts';
+import { ED25519_TORSION_SUBGROUP, ed25519 } from '@noble/curves/ed25519.js';
+import { bytesToNumberLE, numberToBytesLE } from '@noble/curves/utils.js';
+import { generateOriginKey, nodeHeadVerifier, signerFromKey, verifyOnOtherThread } from './ed25519.ts';
+import { libsodium } from './libsodium.ts';
 
 const verifiers = { nodeHeadVerifier, nobleHeadVerifier };
 const signer = signerFromKey(generateOriginKey());
@@ -43,6 +47,7 @@ test('both verifiers accept a signed head and reject every change to it', () => 
     'key that is no point': { ...signed, publicKey: new Uint8Array(32).fill(255) },
     'signature by another': { ...signed, signature: other.sign(headBytes(head)) },
     'short signature': { ...signed, signature: signed.signature.subarray(1) },
+    'long signature': { ...signed, signature: Uint8Array.of(...signed.signature, 0) },
     'no signature': { ...signed, signature: new Uint8Array(0) },
   };
   for (const [name, verifier] of Object.entries(verifiers)) {
@@ -56,4 +61,33 @@ test('both verifiers accept a signed head and reject every change to it', () => 
       assert.equal(verifier.verify({ ...signed, signature }), false, `${name}: signature bit ${bit}`);
     }
   }
+});
+
+test('signatures are the same with and without libsodium', () => {
+  assert.notEqual(libsodium, null);
+  const secret = generateOriginKey();
+  assert.equal(
+    signerFromKey(secret).sign(headBytes(head)).toHex(),
+    signerFromKey(secret, null).sign(headBytes(head)).toHex(),
+  );
+});
+
+test('signatures with points of small order, about which libraries disagree, are judged as by node:crypto alone', async () => {
+  const { Point, utils } = ed25519;
+  const secret = new Uint8Array(32);
+  const { origin, publicKey } = signerFromKey(secret);
+  const { scalar } = utils.getExtendedPublicKey(secret);
+  const verdicts = new Set();
+  for (const nonce of [0n, 77n]) {
+    for (const small of ED25519_TORSION_SUBGROUP) {
+      const point = Point.BASE.multiplyUnsafe(nonce).add(Point.fromHex(small)).toBytes();
+      const challenge = hash('sha512', Buffer.concat([point, publicKey, headBytes({ ...head, origin })]), 'buffer');
+      const proof = numberToBytesLE((nonce + bytesToNumberLE(challenge) * scalar) % Point.Fn.ORDER, 32);
+      const unusual = { ...head, origin, publicKey, signature: Buffer.concat([point, proof]) };
+      const expected = await verifyOnOtherThread(unusual);
+      assert.equal(nodeHeadVerifier.verify(unusual), expected, `${nonce}, ${small}`);
+      verdicts.add(expected);
+    }
+  }
+  assert.equal(verdicts.size, 2);
 });

@@ -1,4 +1,7 @@
-/** Signatures of origins with node:crypto, which is more than ten times faster than the implementation for browsers. */
+/**
+ * Signatures of origins. libsodium takes half the time of node:crypto, which is more than ten times faster than the implementation for browsers.
+ * Nodes make and accept the same signatures with and without libsodium.
+ */
 import {
   createPrivateKey,
   createPublicKey,
@@ -16,6 +19,10 @@ import {
   originIdOf,
   type SignedHead,
 } from '@grapevine/shared/log/head.ts';
+import { pooledBytes } from '@grapevine/shared/log/pooled-bytes.ts';
+import { libsodium } from './libsodium.ts';
+
+const signatureBytes = 64;
 
 /** Generates the key of a new origin: the 32-byte secret of RFC 8032. */
 export function generateOriginKey(): Uint8Array {
@@ -23,13 +30,19 @@ export function generateOriginKey(): Uint8Array {
 }
 
 /** Creates the signer of an origin from its 32-byte secret. Throws if the secret is invalid. */
-export function signerFromKey(secret: Uint8Array): HeadSigner {
+export function signerFromKey(secret: Uint8Array, library = libsodium): HeadSigner {
   const privateKey = createPrivateKey({ key: secret, format: 'raw-private', asymmetricKeyType: 'ed25519' });
   const publicKey = createPublicKey(privateKey).export({ format: 'raw-public' });
+  const keyPair = Uint8Array.of(...secret, ...publicKey);
   return {
     origin: originIdOf(publicKey, sha256),
     publicKey,
-    sign: (bytes) => sign(null, bytes, privateKey),
+    sign(bytes) {
+      if (library === null) return sign(null, bytes, privateKey);
+      const signature = pooledBytes(signatureBytes);
+      library.crypto_sign_detached(signature, bytes, keyPair);
+      return signature;
+    },
   };
 }
 
@@ -38,7 +51,11 @@ export const nodeHeadVerifier: HeadVerifier = {
   verify(head) {
     try {
       const key = originKeyOf(head);
-      return key !== undefined && verify(null, headBytes(head), key, head.signature);
+      const { publicKey, signature } = head;
+      if (key === undefined || signature.length !== signatureBytes) return false;
+      const bytes = headBytes(head);
+      // Only libsodium rejects points of small order, so node:crypto has the last word.
+      return libsodium?.crypto_sign_verify_detached(signature, bytes, publicKey) || verify(null, bytes, key, signature);
     } catch {
       return false;
     }
