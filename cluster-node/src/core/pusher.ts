@@ -34,13 +34,11 @@ export class Pusher {
     if (isAwaited) this.#awaited = head.size;
     this.#recent.push({ firstSeq, size: head.size, bytes, atMs: nowMs });
     this.#recentBytes += bytes.length;
-    let outdated = 0;
-    for (const { bytes: old, atMs } of this.#recent) {
-      if (this.#recentBytes <= maxRecentBytes && nowMs - atMs <= maxLagMs) break;
-      this.#recentBytes -= old.length;
-      outdated++;
+    for (let oldest = this.#recent[0]; oldest !== undefined; oldest = this.#recent[0]) {
+      if (this.#recentBytes <= maxRecentBytes && nowMs - oldest.atMs <= maxLagMs) break;
+      this.#recentBytes -= oldest.bytes.length;
+      this.#recent.shift();
     }
-    this.#recent.splice(0, outdated);
   }
 
   /**

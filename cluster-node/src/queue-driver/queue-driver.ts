@@ -325,17 +325,22 @@ export class QueueDriver implements Stoppable {
   /** Has to call `append` before it returns, because the records must be in the order of the effects. */
   async #append({ records, deadLetters }: Extract<QueueEffect, { type: 'write' }>): Promise<number> {
     const { node, views, options } = this.#parts;
-    const copies = deadLetters.flatMap((letter) => {
+    const drafts: EntryDraft[] = [];
+    for (const letter of deadLetters) {
       const stored = views.entry(letter.origin, letter.seq);
       // Nothing is left to copy of an erased message.
-      if (stored === undefined) return [];
+      if (stored === undefined) continue;
       const complete = node.bodies.ready(stored);
       if (complete === undefined) throw archiveFailure('the body of a dead letter is being fetched');
-      return [deadLetterDraft(letter, complete)];
-    });
-    const about = { topic: queuesTopic, author: `node:${options.name}`, contentType: 'application/octet-stream' };
-    const drafts = records.flatMap(encodeRecord).map((body): EntryDraft => ({ ...about, headers: {}, body }));
-    return node.append([...copies, ...drafts]);
+      drafts.push(deadLetterDraft(letter, complete));
+    }
+    const author = `node:${options.name}`;
+    for (const record of records) {
+      for (const body of encodeRecord(record)) {
+        drafts.push({ topic: queuesTopic, author, contentType: 'application/octet-stream', headers: {}, body });
+      }
+    }
+    return await node.append(drafts);
   }
 
   #noteHolders(): void {
