@@ -12,6 +12,7 @@ import { Slice } from '../retention/slice.ts';
 import { noWork } from '../retention/unfinished-work.ts';
 import { segmentAt } from '../store/stored-log.ts';
 import { MemoryLogStore } from '../views/memory-log-store.ts';
+import { archiveFailure } from './archive-failure.ts';
 import { ArchiveReader } from './archive-reader.ts';
 import { Archiver } from './archiver.ts';
 import { MemoryArchive } from './memory-archive.fixture.ts';
@@ -204,6 +205,20 @@ describe('archiving', () => {
     archive.objects.clear();
     await two.run();
     assert.equal((await one.reader.complete(page(one.log))).length, 600);
+  });
+
+  test('is asked again during a check, and reported only if it keeps failing', async (t) => {
+    const node = await openNode();
+    const { disk, archive } = node;
+    await fill(node);
+    await node.run();
+    const problems = new Problems();
+    t.mock.method(archive, 'get', () => Promise.reject(archiveFailure('it is late')), { times: 2 });
+    await checkArchive(disk, archive, fastTreeHash, problems);
+    assert.deepEqual(problems.list(), []);
+    archive.isDown = true;
+    await checkArchive(disk, archive, fastTreeHash, problems);
+    assert.match(problems.list()[0], /The archive cannot be used now/);
   });
 
   test('is checked: every archived body is there, and no erased one', async () => {

@@ -1,10 +1,14 @@
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
-import type { Archive } from '../archive/archive.ts';
+import type { Archive, StoredObject } from '../archive/archive.ts';
+import { isArchiveFailure } from '../archive/archive-failure.ts';
 import { type ArchivedObject, blockEntries, objectsOf } from '../archive/blocks.ts';
 import { decodeObject, recordIn, type Segments } from '../archive/objects.ts';
 import { readHeads } from '../store/head-record.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import type { Problems } from './problems.ts';
+
+/** Attempts to read one object. A check reads thousands, and one timeout of a busy server says nothing about the data. */
+const maxAttempts = 3;
 
 /**
  * Checks that the archive has every body that was removed from this node, with the correct hash, and none that was erased. Reads all objects of
@@ -34,7 +38,7 @@ async function checkObject(
   hash: TreeHash,
   problems: Problems,
 ): Promise<void> {
-  const found = await archive.get(name);
+  const found = await getWithRetries(archive, name);
   const stored: Segments = found === undefined ? new Map() : decodeObject(name, found);
   for (const segment of segments) {
     for (const [i, record] of segment.records.entries()) {
@@ -44,6 +48,16 @@ async function checkObject(
       if (isStored === (record.kind === 'archived')) continue;
       const what = isStored ? 'still has the body of an erased entry' : 'lacks the body, and so does this node';
       problems.add(`Entry ${segment.origin}/${seq}: object ${name} of the archive ${what}.`);
+    }
+  }
+}
+
+async function getWithRetries(archive: Pick<Archive, 'get'>, name: string): Promise<StoredObject | undefined> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      return await archive.get(name);
+    } catch (error) {
+      if (attempt === maxAttempts || !isArchiveFailure(error)) throw error;
     }
   }
 }

@@ -150,13 +150,8 @@ export async function outgrowDisk(sizes: Sizes, report: (line: string) => void):
   const config = join(folder.path, 'grapevine.yaml');
   await writeFile(config, JSON.stringify({ archive }));
   const command = ['fsck', '--archive', '--config', config, family.folder(1)];
-  const check = () => grapevineWithin(deadlineMs + historyBytes / slowestBytesPerMs, ...command);
-  let checked = await check();
-  // fsck reports every failure of the archive, and the servers of a busy machine can be late.
-  for (let attempt = 1; attempt < 3 && checked.stdout.includes('The archive cannot be used now'); attempt++) {
-    checked = await check();
-  }
-  assert.equal(checked.ending, 0, checked.stdout + checked.stderr);
+  const { ending, stdout, stderr } = await grapevineWithin(deadlineMs + historyBytes / slowestBytesPerMs, ...command);
+  assert.equal(ending, 0, stdout + stderr);
   report('checked    every object of the archive with grapevine fsck');
 }
 
