@@ -4,12 +4,18 @@ import { KeyOverflow, type KeyProgress } from './key-overflow.ts';
 import { isEarlier, type Lane, type Message, type MessageReader, type Position } from './message.ts';
 import { PlaceMap } from './place-map.ts';
 import type { Place } from './records.ts';
+import type { Schedule } from './schedule.ts';
 
 /**
- * Messages of one lane in memory, at most. It is several times the number that can be in flight, because messages also wait for
- * retries and for others with their key. At about 300 bytes each, a group takes at most 5 MB.
+ * Messages of one lane in memory, besides postponed ones. It is several times the number that can be in flight, because messages also wait for
+ * others with their key. At about 300 bytes each, a group takes 5 MB.
  */
 const laneSize = 4_096;
+/**
+ * Messages that can wait for a later time without taking the place of others. Every node keeps their failures in memory, and every checkpoint
+ * repeats them: about 2 MB for this number.
+ */
+const maxPostponed = 20_000;
 /**
  * Messages of one key that always stay in memory. Reading more of a key takes a whole read from the disk, which many keys with few messages
  * each would otherwise need for every message.
@@ -31,6 +37,7 @@ interface LaneProgress {
 export class Backlog {
   readonly #state: GroupState;
   readonly #reader: MessageReader;
+  readonly #schedule: Pick<Schedule, 'postponed'>;
   readonly #messages = new PlaceMap<Message>();
   readonly #lanes: readonly LaneProgress[];
   /** In an ordered group, what did not fit into memory of keys with many messages. */
@@ -38,7 +45,8 @@ export class Backlog {
   /** The earliest time of the scheduled messages that did not fit into memory. */
   #skippedFromMs = Number.POSITIVE_INFINITY;
 
-  constructor(state: GroupState, reader: MessageReader) {
+  constructor(state: GroupState, reader: MessageReader, schedule: Pick<Schedule, 'postponed'>) {
+    this.#schedule = schedule;
     this.#state = state;
     this.#reader = reader;
     // The order by key needs all messages in one sequence.
@@ -96,7 +104,7 @@ export class Backlog {
     for (const lane of this.#lanes) {
       if (lane.lane === 'scheduled' && lane.loaded > 2 * laneSize) this.#skipLatest(lane, wallMs);
       const room = lane.isAtEnd ? laneSize : laneSize / 2;
-      if (lane.lane === 'all' && loaded.length > 0 && lane.loaded > room) this.#shareMemory();
+      if (lane.lane === 'all' && loaded.length > 0 && lane.loaded > room + this.#extraRoom) this.#shareMemory();
     }
     return loaded.filter(({ state }) => state !== 'gone');
   }
@@ -161,7 +169,11 @@ export class Backlog {
   #isDue({ lane, isAtEnd, loaded }: LaneProgress, wallMs: number): boolean {
     if (lane === 'scheduled') return !isAtEnd || wallMs >= this.#skippedFromMs;
     // Half of the lane at a time, so that a full one is not read message by message.
-    return !isAtEnd && loaded <= laneSize / 2;
+    return !isAtEnd && loaded <= laneSize / 2 + this.#extraRoom;
+  }
+
+  get #extraRoom(): number {
+    return Math.min(this.#schedule.postponed, maxPostponed);
   }
 
   /** Any number of messages can be scheduled. Only the earliest stay in memory. */

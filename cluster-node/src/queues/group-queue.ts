@@ -88,8 +88,8 @@ export class GroupQueue {
     this.#options = options;
     this.#ports = ports;
     this.#inherited = inherited;
-    this.#backlog = new Backlog(ports.state, ports.reader);
     this.#schedule = new Schedule(ports.state.rules.isOrdered);
+    this.#backlog = new Backlog(ports.state, ports.reader, this.#schedule);
   }
 
   get state(): GroupState {

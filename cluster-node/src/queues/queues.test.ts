@@ -15,6 +15,16 @@ function nodeWith(...messages: readonly Partial<SimMessage>[]): { node: SingleNo
   return { node, first };
 }
 
+const later = { kind: 'retry', reason: 'no paper', delayMs: 600_000 };
+
+/** Settles messages until no more are delivered. Returns their number. */
+function settleAll(node, outcome) {
+  const settlements = node.leaseAll('jobs').map((receipt) => ({ receipt, outcome }));
+  if (settlements.length === 0) return 0;
+  node.request({ type: 'settle', ticket: node.nextTicket(), group: 'jobs', settlements });
+  return settlements.length + settleAll(node, outcome);
+}
+
 describe('a work queue', () => {
   it('delivers each message once, in order, and never after it was settled', () => {
     const { node, first } = nodeWith({}, {}, {});
@@ -150,6 +160,39 @@ describe('a work queue', () => {
     assert.deepEqual(node.lease(), []);
     node.wait(41_000);
     assert.deepEqual(seqs(node.lease()), [first + 4]);
+  });
+
+  for (const isOrdered of [false, true]) {
+    const kind = isOrdered ? 'in an ordered group' : 'in a group without order';
+
+    it(`delivers new messages while thousands wait for their next attempt, ${kind}`, () => {
+      const node = new SingleNode();
+      node.define({ isOrdered });
+      node.publish(...Array.from({ length: 6_000 }, (_, i) => ({ key: `${i}` })));
+      assert.equal(settleAll(node, later), 6_000);
+      node.publish({ key: 'new' });
+      assert.equal(settleAll(node, { kind: 'done' }), 1);
+      node.wait(later.delayMs);
+      assert.equal(settleAll(node, { kind: 'done' }), 6_000);
+    });
+
+    it(`delivers new messages while thousands wait for their time, ${kind}`, () => {
+      const node = new SingleNode();
+      node.define({ isOrdered });
+      const deliverAtMs = node.now.wallMs + 60_000;
+      node.publish(...Array.from({ length: 6_000 }, (_, i) => ({ key: `${i}`, deliverAtMs })), { key: 'new' });
+      assert.equal(settleAll(node, { kind: 'done' }), 1);
+      node.wait(60_000);
+      assert.equal(settleAll(node, { kind: 'done' }), 6_000);
+    });
+  }
+
+  it('starts no further messages while more than 20,000 wait for their next attempt', () => {
+    const { node } = nodeWith(...Array.from({ length: 25_000 }, () => ({})));
+    const failed = settleAll(node, later);
+    assert.ok(failed > 20_000 && failed < 24_096, `${failed} failed`);
+    node.wait(later.delayMs);
+    assert.equal(settleAll(node, { kind: 'done' }), 25_000);
   });
 
   it('has at most 1,000 messages in flight', () => {

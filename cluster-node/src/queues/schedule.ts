@@ -30,6 +30,11 @@ export class Schedule {
     this.#lines = isOrdered ? new Map() : undefined;
   }
 
+  /** About how many messages wait for a later time. Without order, scheduled ones do not count, because they have their own lane. */
+  get postponed(): number {
+    return this.#retries.size + (this.#lines === undefined ? 0 : this.#scheduled.size);
+  }
+
   /** Adds a message, or returns one whose attempt failed. */
   add(message: Message, now: Now): void {
     message.state = 'waiting';
