@@ -3,7 +3,7 @@
  * Otherwise the first start fetches the right one through npm into the user's cache folder. Plain JavaScript, because any
  * Node from 20 on may read it. Nothing is written below node_modules.
  */
-import { spawn } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import module from 'node:module';
 import { constants, homedir } from 'node:os';
@@ -65,7 +65,13 @@ async function install(specifier, cache, folder) {
   try {
     mkdirSync(cache, { recursive: true });
     unfinished = mkdtempSync(join(cache, 'new-'));
-    await runNpm(['install', '--prefix', unfinished, '--ignore-scripts', '--no-audit', '--no-fund', specifier]);
+    // `--prefix` also moves npm's global configuration, which may name a company's registry, proxy or certificate authorities.
+    const globalConfig = execFileSync('npm', ['config', 'get', 'globalconfig'], {
+      cwd: unfinished,
+      encoding: 'utf8',
+    }).trim();
+    const places = ['--prefix', unfinished, '--globalconfig', globalConfig];
+    await runNpm(['install', ...places, '--ignore-scripts', '--no-audit', '--no-fund', specifier]);
     if (!existsSync(folder)) renameSync(unfinished, folder);
     process.stderr.write(' done.\n');
   } catch (error) {
