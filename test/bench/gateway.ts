@@ -48,7 +48,7 @@ export const gateway: Benchmark = {
     },
     { what: 'forwarded by HTTP/2, by the others by HTTP/1.1', unit: 'µs', better: 'lower', targets: [] },
   ],
-  rounds: 11,
+  rounds: 7,
   prepare: async (quick) => {
     installRivals((line) => console.error(line));
     const folder = mkdtempSync(join(tmpdir(), 'grapevine-bench-'));
@@ -109,11 +109,7 @@ function measured(proxy: ProxyProcess, script: string, quick: boolean): Measured
   return {
     name: proxy.name,
     warm: (load) => warmUp(proxy, load, script, quick ? quickWarmUpRequests : undefined),
-    cost: async (load) => {
-      // Otherwise the figure would include collecting the garbage of the previous kind of load.
-      await putLoad(proxy, { ...load, seconds: 1 }, script);
-      return (await putLoad(proxy, load, script)).cpuPerRequest;
-    },
+    cost: async (load) => (await putLoad(proxy, load, script)).cpuPerRequest,
     http2Cost: async (load) => (await putHttp2Load(proxy, load)).cpuPerRequest,
   };
 }

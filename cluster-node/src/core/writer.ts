@@ -153,9 +153,9 @@ export class Writer {
 
 function entryOf(draft: EntryDraft, origin: string, seq: number, hlc: bigint): Entry {
   const { topic, author, contentType, headers, body, key, idempotencyKey } = draft;
+  if (key !== undefined || idempotencyKey !== undefined) return { ...draft, origin, seq, hlc };
   // Code that reads entries is faster if these have the same members, in the same order, as decoded ones.
-  const entry = { origin, seq, hlc, topic, author, contentType, headers, body };
-  return key === undefined && idempotencyKey === undefined ? entry : { ...entry, ...draft };
+  return { origin, seq, hlc, topic, author, contentType, headers, body };
 }
 
 /** Divides drafts into groups that make one segment each. */

@@ -53,6 +53,7 @@ const signatureBytes = 64;
 const countAt = 1 + originLength + 6;
 const headerBytes = countAt + 2 + (6 + hashBytes + 8 + publicKeyBytes + signatureBytes);
 const entryHeaderBytes = 1 + 4;
+const wrongLength = 'A hash, key or signature of the segment has the wrong length.';
 const noBytes = new Uint8Array(0);
 
 /** Size of a segment with one erased record. Entries take more. */
@@ -68,7 +69,7 @@ export function encodeSegment(segment: Omit<Segment, 'bytes'>): Uint8Array {
   const writer = new ByteWriter(length, length);
   writeHeader(writer, segment);
   for (const record of records) writeRecord(writer, record);
-  if (writer.length !== length) throw new RangeError('A hash, key or signature of the segment has the wrong length.');
+  if (writer.length !== length) throw new RangeError(wrongLength);
   return writer.take();
 }
 
@@ -94,7 +95,8 @@ export function beginSegment(
     entryWriter.setU32(start - 4, entryWriter.length - start);
     return entryWriter.length - start;
   });
-  const bytes = entryWriter.finishPooled();
+  // Not pooled: caches keep segments, and count only their own bytes.
+  const bytes = entryWriter.finish();
   let end = headerBytes;
   const records = lengths.map((length): SegmentRecord => {
     end += entryHeaderBytes + length;
@@ -106,6 +108,7 @@ export function beginSegment(
     if (error !== undefined) throw new RangeError(error);
     headerWriter.reset();
     writeHeader(headerWriter, segment);
+    if (headerWriter.length !== headerBytes) throw new RangeError(wrongLength);
     bytes.set(headerWriter.take());
     return segment;
   };

@@ -121,19 +121,18 @@ export class RequestCombiner {
     clearTimeout(this.#timer);
     this.#timer = undefined;
     this.#immediate = undefined;
-    while (this.#waiting.length > 0) this.#sendTogether(this.#take());
-  }
-
-  #sendTogether(waiting: readonly Waiting[]): void {
+    if (this.#waiting.length === 0) return;
     const request = { startedMs: this.#clock.monotonicMs() };
     this.#underWay.add(request);
-    void this.#deliver(waiting).then(() => {
+    const next = this.#take();
+    void this.#deliver(next).then(() => {
       this.#underWay.delete(request);
-      this.#lastSize = waiting.length;
+      this.#lastSize = next.length;
       this.#lastEndMs = this.#clock.monotonicMs();
       // The callers that have just got their responses may send their next requests in this turn of the event loop.
       if (this.#waiting.length > 0) this.#sendSoon();
     });
+    if (this.#waiting.length > 0) this.#sendSoon();
   }
 
   /** Removes and returns those that are sent next. */
