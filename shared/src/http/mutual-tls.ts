@@ -84,7 +84,8 @@ export class MutualTls implements Stoppable {
       if (connect === undefined || credentials !== this.credentials) {
         credentials = this.credentials;
         connect = buildConnector({
-          ...credentials,
+          // Otherwise every connection would parse the certificates and the key again.
+          secureContext: createSecureContext(credentials),
           allowH2: false,
           ...(timeoutMs === undefined ? {} : { timeout: timeoutMs }),
           ...(lookup === undefined ? {} : { lookup }),
