@@ -9,6 +9,7 @@ import { once } from 'node:events';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import process from 'node:process';
+import { createSecureContext } from 'node:tls';
 import { parseArgs } from 'node:util';
 import { systemClock } from '@grapevine/shared/clock.ts';
 import { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
@@ -55,6 +56,9 @@ else process.exitCode = await inNamespace();
 /**
  * Starts this program again in namespaces of its own, in which it may create networks, also when it was not started by root. All
  * processes in them end with it. The shell is their init process, because Node would leave ended processes behind.
+ *
+ * Linux shares the processor between sessions, and every service has its own. So the program gets one too: in a session with all
+ * other tests, its client would get so little time that its connections time out.
  */
 async function inNamespace(): Promise<number> {
   const namespaces = [
@@ -68,7 +72,8 @@ async function inNamespace(): Promise<number> {
     '--mount-proc',
   ];
   const program = [process.execPath, import.meta.filename, '--in-namespace', ...process.argv.slice(2)];
-  const child = spawn('unshare', [...namespaces, 'sh', '-c', '"$@"; exit $?', 'sh', ...program], { stdio: 'inherit' });
+  const init = ['sh', '-c', 'setsid --wait "$@"; exit $?', 'sh'];
+  const child = spawn('unshare', [...namespaces, ...init, ...program], { stdio: 'inherit' });
   for (const signal of ['SIGTERM', 'SIGINT'] as const) process.once(signal, () => child.kill('SIGKILL'));
   const [code] = await once(child, 'exit');
   return code ?? 1;
@@ -176,8 +181,8 @@ async function withClient(desk: string, topic: string, work: () => Promise<unkno
 /** Makes this process trust the deployment's certificates, and gives it one of them, so that it can call nodes. */
 async function trustDeployment(desk: string): Promise<void> {
   const read = (name: string) => readFile(join(desk, 'deployment/a.example', name));
-  const connect = { ca: await read('ca.pem'), cert: await read('tls.pem'), key: await read('tls.key') };
-  setGlobalDispatcher(new Agent({ connect }));
+  const credentials = { ca: await read('ca.pem'), cert: await read('tls.pem'), key: await read('tls.key') };
+  setGlobalDispatcher(new Agent({ connect: { secureContext: createSecureContext(credentials) } }));
 }
 
 /** Every node must have each acknowledged message exactly once. */

@@ -7,6 +7,11 @@ import { type DecodedResponse, type RequestOptions, request } from '../clients.t
 const consistencyHeader = 'grapevine-consistency';
 /** A gateway can stop while a client connects to it. Nothing of the request has been sent then. */
 const beforeRequest = 'disconnected before secure TLS connection was established';
+/**
+ * The client slows down when the messages of this time are still on their way. Each further one would need a new TLS connection at every
+ * layer, and a busy machine would never catch up.
+ */
+const maxBacklogSeconds = 0.4;
 const publishedSchema = z.object({ id: z.string() });
 
 /**
@@ -33,9 +38,11 @@ export class SteadyClient {
 
   /** Runs until `signal` aborts, and resolves when all responses have arrived. */
   async run(perSecond: number, signal: AbortSignal): Promise<void> {
-    const open: Promise<void>[] = [];
+    const open = new Set<Promise<void>>();
     for (let number = 0; !signal.aborted; number++) {
-      open.push(this.#publishAndRead(number));
+      const pair: Promise<void> = this.#publishAndRead(number).then(() => void open.delete(pair));
+      open.add(pair);
+      if (open.size >= perSecond * maxBacklogSeconds) await Promise.race(open);
       await delay(1_000 / perSecond);
     }
     await Promise.all(open);
