@@ -49,8 +49,10 @@ export function pathMember(target: string): string {
   return textMember('path', target.slice(0, query === -1 ? loggedPathLength : Math.min(query, loggedPathLength)));
 }
 
-/** Returns milliseconds with three decimal places as a JSON member. Formatting two integers is faster than formatting a fraction. */
+const thousandths = Array.from({ length: 1_000 }, (_, value) => `.${String(value).padStart(3, '0')}`);
+
+/** Returns milliseconds with three decimal places as a JSON member. Formatting a fraction would take several times as long. */
 export function msMember(name: string, ms: number): string {
   const microseconds = Math.round(ms * 1_000);
-  return `,"${name}":${Math.floor(microseconds / 1_000)}.${String(microseconds % 1_000).padStart(3, '0')}`;
+  return `,"${name}":${Math.floor(microseconds / 1_000)}${thousandths[microseconds % 1_000]}`;
 }

@@ -2,12 +2,14 @@ import { write } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { DestinationStream } from 'pino';
 
-/** Lines are written in batches of this many characters, because a system call for each line would cost more than the rest of logging it. */
-const batchLength = 128 * 1024;
+/** Lines are written in batches of this many bytes, because a system call for each line would cost more than the rest of logging it. */
+const batchBytes = 128 * 1024;
 /** Longest time that a line waits for its batch. Waiting lines are lost only if the process is killed. */
 const batchMs = 100;
-/** Limit for waiting lines in characters. If the reader is too slow, further lines are dropped, and a log line reports how many. */
-const maxWaitingLength = 8 * 1024 * 1024;
+/** Limit for waiting lines in bytes. If the reader is too slow, further lines are dropped, and a log line reports how many. */
+const maxWaitingBytes = 8 * 1024 * 1024;
+/** One UTF-16 unit takes at most this many bytes of UTF-8. */
+const bytesPerUnit = 3;
 /** Delay before the next write to a full pipe. */
 const fullMs = 50;
 /** Delay before the next write to a file that failed, for example because its disk is full. */
@@ -27,7 +29,9 @@ const noReaderCodes = new Set(['EPIPE', 'EBADF']);
  */
 export class LogOutput implements DestinationStream {
   readonly #fd: number;
-  #waiting = '';
+  /** Lines wait as bytes. As text, their many parts would survive garbage collections, which then take twice as long. */
+  #waiting = Buffer.allocUnsafeSlow(2 * batchBytes);
+  #waitingBytes = 0;
   /** The batch that is being written. */
   #batch: Buffer | undefined = undefined;
   #timer: NodeJS.Timeout | undefined = undefined;
@@ -38,22 +42,32 @@ export class LogOutput implements DestinationStream {
   }
 
   write(line: string): void {
-    if (this.#waiting.length + line.length > maxWaitingLength) {
+    if (this.#waitingBytes + line.length > maxWaitingBytes) {
       this.#dropped++;
       return;
     }
-    this.#waiting += line;
-    if (this.#waiting.length >= batchLength) this.#flush();
+    this.#append(line);
+    if (this.#waitingBytes >= batchBytes) this.#flush();
     else this.#flushIn(batchMs);
   }
 
   /** Resolves when all lines are written, after half a second at most. Call it before the process ends. */
   async end(): Promise<void> {
     const deadline = performance.now() + endMs;
-    while ((this.#batch !== undefined || this.#waiting !== '') && performance.now() < deadline) {
+    while ((this.#batch !== undefined || this.#waitingBytes > 0) && performance.now() < deadline) {
       this.#flush();
       await delay(endCheckMs);
     }
+  }
+
+  #append(line: string): void {
+    const neededBytes = this.#waitingBytes + bytesPerUnit * line.length;
+    if (neededBytes > this.#waiting.length) {
+      const larger = Buffer.allocUnsafeSlow(2 * neededBytes);
+      this.#waiting.copy(larger, 0, 0, this.#waitingBytes);
+      this.#waiting = larger;
+    }
+    this.#waitingBytes += this.#waiting.write(line, this.#waitingBytes);
   }
 
   #flushIn(ms: number): void {
@@ -64,9 +78,11 @@ export class LogOutput implements DestinationStream {
   }
 
   #flush(): void {
-    if (this.#batch !== undefined || this.#waiting === '') return;
-    this.#batch = Buffer.from(this.#waiting + this.#droppedLine());
-    this.#waiting = '';
+    if (this.#batch !== undefined || this.#waitingBytes === 0) return;
+    this.#append(this.#droppedLine());
+    this.#batch = Buffer.copyBytesFrom(this.#waiting, 0, this.#waitingBytes);
+    if (this.#waiting.length > 2 * batchBytes) this.#waiting = Buffer.allocUnsafeSlow(2 * batchBytes);
+    this.#waitingBytes = 0;
     this.#writeBatch(this.#batch);
   }
 
@@ -79,8 +95,8 @@ export class LogOutput implements DestinationStream {
         this.#writeBatch(batch.subarray(written));
       } else {
         this.#batch = undefined;
-        if (this.#waiting.length >= batchLength) this.#flush();
-        else if (this.#waiting !== '') this.#flushIn(batchMs);
+        if (this.#waitingBytes >= batchBytes) this.#flush();
+        else if (this.#waitingBytes > 0) this.#flushIn(batchMs);
       }
     });
   }
