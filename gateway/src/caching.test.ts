@@ -3,6 +3,7 @@ import { request as httpRequest, type ServerResponse } from 'node:http';
 import { after, before, beforeEach, describe, test } from 'node:test';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { ask, type FullResponse } from './testing/ask.ts';
+import { sendRaw } from './testing/raw-connection.ts';
 import type { RequestHandler } from './testing/recording-upstream.ts';
 import { engines, type RunningGateway, startRunningGateway } from './testing/running-gateway.ts';
 
@@ -63,6 +64,15 @@ for (const engine of engines) {
       outgoing.end();
       return { leave: () => outgoing.destroy() };
     };
+
+    test('a cached response is sent although bytes that are not HTTP follow its request', async () => {
+      gateway.web.respondWith(response({ 'cache-control': 'max-age=60' }, 'stored'));
+      const { host, port } = new URL(gateway.url);
+      await ask(`${gateway.url}/open/before-garbage`);
+      const bytes = `GET /open/before-garbage HTTP/1.1\r\nHost: ${host}\r\n\r\n\0\0`;
+      // Now and then the rate limit waits for its store, and the error comes first.
+      await until(async () => /^HTTP\/1\.1 200 .*stored$/s.test((await sendRaw(Number(port), bytes)).text));
+    });
 
     describe('identical reads', () => {
       test('a hundred at once become one request, and all get the response', async () => {

@@ -20,6 +20,16 @@ export class Http1Request extends IncomingMessage implements EdgeRequest {
 }
 
 export class Http1Response extends ServerResponse<Http1Request> implements EdgeResponse {
+  /** Responses that end in this turn of the event loop. A connection has at most one. */
+  static #due: { readonly response: Http1Response; readonly body: string }[] = [];
+
+  /** Ends the responses whose `endSoon` was called. */
+  static endDue(): void {
+    const due = Http1Response.#due;
+    Http1Response.#due = [];
+    for (const { response, body } of due) response.end(body, 'latin1');
+  }
+
   constructor(request: Http1Request) {
     super(request);
     // Emitted once. `once` would allocate an extra function for every response.
@@ -35,6 +45,11 @@ export class Http1Response extends ServerResponse<Http1Request> implements EdgeR
     if (!this.req.complete) prepareEarlyResponse(this.req, this);
     Reflect.apply(super.writeHead, this, head);
     return this;
+  }
+
+  /** Writing the responses of one turn together takes less time than writing each between other work. */
+  endSoon(body: string): void {
+    if (Http1Response.#due.push({ response: this, body }) === 1) setImmediate(Http1Response.endDue);
   }
 
   endWithTrailers(): void {

@@ -132,6 +132,8 @@ export interface EdgeResponse {
   /** Returns false if the client reads more slowly; `drain` follows. */
   write(chunk: Buffer): boolean;
   end(body?: string | Buffer, encoding?: BufferEncoding): unknown;
+  /** Ends the response in this turn of the event loop, together with others. `body` has one character for each byte. */
+  endSoon(body: string): void;
   /** Ends the response. `trailers` alternate between names and values; only clients of HTTP/2 get them. */
   endWithTrailers(trailers: string[]): void;
   /** Breaks off the response. */

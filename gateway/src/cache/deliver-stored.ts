@@ -54,9 +54,9 @@ export function deliverStored(
   list.push('cache-status', previous === undefined ? cacheStatus : `${String(previous)}, ${cacheStatus}`);
   if (!notModified && stored.status !== 204) list.push('content-length', String(stored.body.length));
   response.writeHead(notModified ? 304 : stored.status, list);
-  if (notModified || method === 'HEAD' || stored.body.length === 0) response.end();
+  if (notModified || method === 'HEAD') response.endSoon('');
   else if (prepared.text === undefined) response.end(stored.body);
-  else response.end(prepared.text, 'latin1');
+  else response.endSoon(prepared.text);
 }
 
 function prepare(stored: StoredResponse, route: Route): PreparedResponse {

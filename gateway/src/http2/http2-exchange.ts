@@ -146,6 +146,11 @@ export class Http2Response implements EdgeResponse {
     stream.resume();
   }
 
+  /** The session gathers its writes by itself. */
+  endSoon(body: string): void {
+    this.end(body === '' ? undefined : body, 'latin1');
+  }
+
   endWithTrailers(trailers: string[]): void {
     this.#trailers = byName(trailers);
     this.flushHeaders();

@@ -60,8 +60,7 @@ function deliverWhole(
     headers.push('content-length', String(body.length));
   }
   writeHead(response, status, headers);
-  if (body.length === 0) response.end();
-  else if (body.length <= oneWriteBytes) response.end(body.toString('latin1'), 'latin1');
+  if (body.length <= oneWriteBytes) response.endSoon(body.toString('latin1'));
   else response.end(body);
 }
 
