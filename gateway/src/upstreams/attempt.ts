@@ -2,13 +2,13 @@ import type { IncomingHttpHeaders } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { HostWatch } from '@grapevine/shared/http/host-watch.ts';
+import type { Flow, OutgoingRequest, ReceivedHeaders, ResponseSink } from '@grapevine/shared/http-client/exchange.ts';
 import { rpcProtocolOf } from '../rpc/rpc-protocol.ts';
 import type { ResponseReader, ResponseStream, UpstreamResponse } from '../upstream-response.ts';
-import { combinedHeaders, type ReceivedHeaders } from './combined-headers.ts';
+import { combinedHeaders } from './combined-headers.ts';
 import { ClientDisconnected, explainFailure, unreachable } from './failures.ts';
 import { IdleTimeouts, TimeoutEntry } from './idle-timeouts.ts';
 import { type RequestBody, StreamedBody } from './request-body.ts';
-import type { Flow, OutgoingRequest, ResponseSink } from './upstream.ts';
 
 /**
  * Longest response that is buffered until it is complete, and written together with its head. Until something is

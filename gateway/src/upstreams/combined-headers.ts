@@ -1,8 +1,6 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { consistencyHeader, costHeader } from '@grapevine/shared/contracts/headers.ts';
-
-/** Headers as an engine receives them, by name in lower case. Repeated headers are lists. */
-export type ReceivedHeaders = Readonly<Record<string, string | readonly string[] | undefined>>;
+import type { ReceivedHeaders } from '@grapevine/shared/http-client/exchange.ts';
 
 /**
  * Headers that have a single value. If they are repeated, the first one is used. Joined by commas they would have

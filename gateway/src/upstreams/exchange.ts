@@ -1,9 +1,10 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { timeLeftHeader } from '@grapevine/shared/contracts/headers.ts';
+import type { HttpRequestOptions } from '@grapevine/shared/http-client/exchange.ts';
 import type { UpstreamResponse } from '../upstream-response.ts';
 import { Attempt, type AttemptOwner } from './attempt.ts';
 import type { StreamedBody } from './request-body.ts';
-import type { Engine, UpstreamRequest } from './upstream.ts';
+import type { Engine } from './upstream.ts';
 
 /** An instance that got the request. */
 export interface TriedInstance {
@@ -35,7 +36,7 @@ export class Exchange {
   /** Instances that got the request, in order. */
   readonly tried: TriedInstance[] = [];
   readonly #headers: string[];
-  readonly #request: UpstreamRequest;
+  readonly #request: HttpRequestOptions;
   readonly #attempts: Attempt[] = [];
   #cancelled = false;
 
@@ -57,7 +58,7 @@ export class Exchange {
    * Returns the request for an attempt that starts now, with a header that tells the instance how much time is left.
    * Valid until the following attempt.
    */
-  requestAt(nowMs: number): UpstreamRequest {
+  requestAt(nowMs: number): HttpRequestOptions {
     this.#headers[this.#headers.length - 1] = String(Math.max(1, Math.floor(this.options.deadlineMs - nowMs)));
     return this.#request;
   }

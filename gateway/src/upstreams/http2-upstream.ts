@@ -9,8 +9,13 @@ import {
 import { Readable } from 'node:stream';
 import { guardedLookup } from '@grapevine/shared/http/forbidden-target.ts';
 import type { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
-import type { ReceivedHeaders } from './combined-headers.ts';
-import type { OutgoingRequest, ResponseSink, Upstream, UpstreamRequest } from './upstream.ts';
+import type {
+  HttpRequestOptions,
+  OutgoingRequest,
+  ReceivedHeaders,
+  ResponseSink,
+} from '@grapevine/shared/http-client/exchange.ts';
+import type { Upstream } from './upstream.ts';
 
 /**
  * Most requests at once on one connection, if the upstream allows as many. Further ones open another connection, because
@@ -44,7 +49,7 @@ export class Http2Upstream implements Upstream {
     this.#options = options;
   }
 
-  send(request: UpstreamRequest, sink: ResponseSink): OutgoingRequest {
+  send(request: HttpRequestOptions, sink: ResponseSink): OutgoingRequest {
     const connection = this.#connections.values().find(({ hasRoom }) => hasRoom) ?? this.#open();
     try {
       return new Http2Exchange(connection.request(request), request.body, sink);
@@ -55,7 +60,7 @@ export class Http2Upstream implements Upstream {
     }
   }
 
-  close(): void {
+  destroy(): void {
     for (const { session } of this.#connections) session.destroy();
   }
 
@@ -102,7 +107,7 @@ class Connection {
     return this.#open < this.#limit && !this.session.closed && !this.session.destroyed;
   }
 
-  request({ method, path, headers, body }: UpstreamRequest): ClientHttp2Stream {
+  request({ method, path, headers, body }: HttpRequestOptions): ClientHttp2Stream {
     // The authority follows from the URL. `te` says that trailers are understood; some gRPC servers insist on it.
     const list = [':method', method, ':path', path, 'te', 'trailers', ...headers];
     const stream = this.session.request(list, { endStream: body === undefined });
@@ -115,12 +120,12 @@ class Connection {
 /** Translates the events of one request into those of `ResponseSink`. */
 class Http2Exchange implements OutgoingRequest {
   readonly #stream: ClientHttp2Stream;
-  readonly #body: UpstreamRequest['body'];
+  readonly #body: HttpRequestOptions['body'];
   #sink: ResponseSink | undefined;
   #trailers: ReceivedHeaders | undefined = undefined;
   #error: Error | undefined = undefined;
 
-  constructor(stream: ClientHttp2Stream, body: UpstreamRequest['body'], sink: ResponseSink) {
+  constructor(stream: ClientHttp2Stream, body: HttpRequestOptions['body'], sink: ResponseSink) {
     this.#stream = stream;
     this.#body = body;
     this.#sink = sink;

@@ -6,8 +6,9 @@ import { Readable } from 'node:stream';
 import { TLSSocket } from 'node:tls';
 import { guardedLookup } from '@grapevine/shared/http/forbidden-target.ts';
 import type { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
+import type { HttpRequestOptions, OutgoingRequest, ResponseSink } from '@grapevine/shared/http-client/exchange.ts';
 import { createProxyMiddleware, type RequestHandler } from 'http-proxy-middleware';
-import type { OutgoingRequest, ResponseSink, Upstream, UpstreamRequest } from './upstream.ts';
+import type { Upstream } from './upstream.ts';
 
 /** Most idle connections: enough for the usual concurrency, without holding many sockets of an idle service. */
 const idleSockets = 256;
@@ -62,7 +63,7 @@ export class ProxyUpstream implements Upstream {
     });
   }
 
-  send(request: UpstreamRequest, sink: ResponseSink): OutgoingRequest {
+  send(request: HttpRequestOptions, sink: ResponseSink): OutgoingRequest {
     const exchange = new ProxyExchange(request, sink);
     const failed = (error: unknown): void => exchange.failed(error as Error);
     const { incoming, response } = exchange;
@@ -70,7 +71,7 @@ export class ProxyUpstream implements Upstream {
     return exchange;
   }
 
-  close(): void {
+  destroy(): void {
     this.#forgetTls();
     this.#agent.destroy();
   }
@@ -85,13 +86,13 @@ function exchangeOf(request: IncomingMessage | undefined): ProxyExchange | undef
 class ProxyExchange implements OutgoingRequest {
   readonly incoming: PlaceholderRequest;
   readonly response = new PlaceholderResponse();
-  readonly #body: UpstreamRequest['body'];
+  readonly #body: HttpRequestOptions['body'];
   #sink: ResponseSink | undefined;
   #outgoing: ClientRequest | undefined = undefined;
   /** Whether a connection is open, so that parts of the request may have been sent. */
   sent = false;
 
-  constructor(request: UpstreamRequest, sink: ResponseSink) {
+  constructor(request: HttpRequestOptions, sink: ResponseSink) {
     this.#sink = sink;
     this.#body = request.body;
     this.incoming = new PlaceholderRequest(request, this);
@@ -177,7 +178,7 @@ class PlaceholderRequest extends EventEmitter {
   readonly url: string;
   readonly headers: Record<string, string> = {};
 
-  constructor({ method, path, headers, body }: UpstreamRequest, exchange: ProxyExchange) {
+  constructor({ method, path, headers, body }: HttpRequestOptions, exchange: ProxyExchange) {
     super();
     this.exchange = exchange;
     this.method = method;
@@ -186,7 +187,8 @@ class PlaceholderRequest extends EventEmitter {
       const [name = '', value = ''] = [headers[index], headers[index + 1]];
       this.headers[name] = this.headers[name] === undefined ? value : `${this.headers[name]}, ${value}`;
     }
-    if (Buffer.isBuffer(body)) this.headers['content-length'] = String(body.length);
+    if (typeof body === 'string' || Buffer.isBuffer(body))
+      this.headers['content-length'] = String(Buffer.byteLength(body));
     // Node frames the body of a DELETE or GET only with one of these headers; otherwise the upstream would read the body
     // as another request.
     else if (body !== undefined && this.headers['content-length'] === undefined) {

@@ -27,6 +27,7 @@ export class Tunnel {
     client.on('error', () => upstream.destroy());
     upstream.on('error', () => client.destroy());
     client.resume();
+    upstream.resume();
   }
 
   /** Tells the client that the server is going away, as soon as the current frame has ended. */

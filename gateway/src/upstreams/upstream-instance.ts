@@ -2,12 +2,14 @@ import type { Clock } from '@grapevine/shared/clock.ts';
 import { guardedLookup } from '@grapevine/shared/http/forbidden-target.ts';
 import { HostWatch } from '@grapevine/shared/http/host-watch.ts';
 import type { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
+import { connector } from '@grapevine/shared/http-client/connector.ts';
+import type { HttpRequestOptions, OutgoingRequest, ResponseSink } from '@grapevine/shared/http-client/exchange.ts';
+import { HttpClient } from '@grapevine/shared/http-client/http-client.ts';
 import type { Release } from '@grapevine/shared/release.ts';
 import { outcomeOf } from '../rpc/grpc-status.ts';
 import type { UpstreamResponse } from '../upstream-response.ts';
 import type { AttemptOwner } from './attempt.ts';
 import { Breaker, type BreakerOptions, type BreakerState, type BreakerWindow } from './breaker.ts';
-import { DispatchUpstream } from './dispatch-upstream.ts';
 import { Ejection, type EjectionOptions } from './ejection.ts';
 import type { Exchange } from './exchange.ts';
 import { ClientDisconnected, RequestNotSent } from './failures.ts';
@@ -15,7 +17,7 @@ import { Http2Upstream } from './http2-upstream.ts';
 import type { IdleTimeouts } from './idle-timeouts.ts';
 import { Latency } from './latency.ts';
 import { ProxyUpstream } from './proxy-upstream.ts';
-import type { Engine, OutgoingRequest, ResponseSink, Upstream, UpstreamRequest } from './upstream.ts';
+import type { Engine, Upstream } from './upstream.ts';
 
 export interface InstanceOptions {
   /** Longest time to open a connection, in milliseconds. */
@@ -87,8 +89,9 @@ export class UpstreamInstance implements AttemptOwner {
     this.idleTimeouts = idleTimeouts;
     this.#ejection = new Ejection(options.ejection);
     const certificates = url.startsWith('https:') ? tls : undefined;
+    const connect = connector({ timeoutMs: options.connectMs, tls: certificates, lookup: guardedLookup });
     this.#engines = {
-      dispatch: new DispatchUpstream(url, options.connectMs, certificates),
+      dispatch: new HttpClient(url, { connect, clock }),
       proxy: new ProxyUpstream(url, certificates),
       http2: new Http2Upstream(url, { connectMs: options.connectMs, tls: certificates }),
     };
@@ -168,7 +171,7 @@ export class UpstreamInstance implements AttemptOwner {
   }
 
   /** Sends the gateway's own request, bypassing the breaker. */
-  probe(request: UpstreamRequest, sink: ResponseSink): OutgoingRequest {
+  probe(request: HttpRequestOptions, sink: ResponseSink): OutgoingRequest {
     return this.#engines[this.#options.speaksHttp2 ? 'http2' : 'dispatch'].send(request, sink);
   }
 
@@ -196,7 +199,7 @@ export class UpstreamInstance implements AttemptOwner {
   /** Closes all connections, including those in use. */
   close(): void {
     this.host.stop();
-    for (const engine of Object.values(this.#engines)) engine.close();
+    for (const engine of Object.values(this.#engines)) engine.destroy();
   }
 
   /** It accepts connections again, probably as a new process. Earlier failures do not count against that. */

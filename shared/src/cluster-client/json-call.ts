@@ -1,61 +1,72 @@
-import type { Dispatcher } from 'undici';
 import type { HostWatch } from '../http/host-watch.ts';
+import type { HttpRequestOptions, OutgoingRequest, ReceivedHeaders, ResponseSink } from '../http-client/exchange.ts';
+import type { HttpClient } from '../http-client/http-client.ts';
 import type { ChannelResponse } from './node-channel.ts';
+import { failureOf, NodeFailure } from './node-failure.ts';
 
-/** Collects the response to one request. undici's `request` would add a stream and need an abort signal, which cost more than a short call. */
-export class JsonCall implements Dispatcher.DispatchHandler {
-  readonly #host: HostWatch;
+/** Largest response in bytes: a page of 100 bodies of 256 KiB in which JSON escapes every byte. Limits the memory that a faulty node can fill. */
+const maxResponseBytes = 192 * 1024 * 1024;
+
+/** Sends one request to a node and collects its response. */
+export class JsonCall implements ResponseSink {
+  readonly #node: { readonly url: string; readonly host: HostWatch };
   readonly #outcome = Promise.withResolvers<ChannelResponse>();
   readonly #chunks: Buffer[] = [];
+  readonly #outgoing: OutgoingRequest;
+  #bytes = 0;
   #status = 0;
-  #headers: ChannelResponse['headers'] = {};
-  #controller: Dispatcher.DispatchController | undefined;
-  #abortedBy: Error | undefined;
+  #headers: ReceivedHeaders = {};
 
-  constructor(host: HostWatch) {
-    this.#host = host;
+  constructor(
+    node: { readonly url: string; readonly host: HostWatch },
+    client: HttpClient,
+    request: HttpRequestOptions,
+  ) {
+    this.#node = node;
+    this.#outgoing = client.send(request, this);
   }
 
+  /** Rejects with `NodeFailure`, or with the reason given to `abort`. */
   get response(): Promise<ChannelResponse> {
     return this.#outcome.promise;
   }
 
   /** Whether the node may have received part of the request. */
   get isSent(): boolean {
-    return this.#controller !== undefined;
+    return this.#outgoing.sent;
   }
 
   /** Rejects `response` immediately. A request that still waits for a connection is never sent. */
-  abort(reason: Error): void {
-    this.#abortedBy = reason;
+  abort(reason: unknown): void {
     this.#outcome.reject(reason);
-    this.#controller?.abort(reason);
+    this.#outgoing.cancel();
   }
 
-  onRequestStart(controller: Dispatcher.DispatchController): void {
-    if (this.#abortedBy === undefined) this.#controller = controller;
-    else controller.abort(this.#abortedBy);
-  }
+  /** Nodes send no interim responses, and calls ask for no upgrade. */
+  interim(): void {}
+  upgraded(): void {}
 
-  onResponseStart(_controller: unknown, status: number, headers: ChannelResponse['headers']): void {
+  started(status: number, headers: ReceivedHeaders): void {
     this.#status = status;
     this.#headers = headers;
-    this.#host.heard();
-    if (headers['connection'] === 'close') this.#host.suspect();
+    this.#node.host.heard();
+    if (headers['connection'] === 'close') this.#node.host.suspect();
   }
 
-  onResponseData(_controller: unknown, chunk: Buffer): void {
-    this.#chunks.push(chunk);
+  received(chunk: Buffer): void {
+    this.#bytes += chunk.length;
+    if (this.#bytes <= maxResponseBytes) this.#chunks.push(chunk);
+    else this.abort(new NodeFailure('broken', `${this.#node.url} sent more than ${maxResponseBytes} bytes`));
   }
 
-  onResponseEnd(): void {
+  ended(): void {
     const [first] = this.#chunks;
     const bytes = first !== undefined && this.#chunks.length === 1 ? first : Buffer.concat(this.#chunks);
     this.#outcome.resolve({ status: this.#status, headers: this.#headers, body: parseJson(bytes.toString()) });
   }
 
-  onResponseError(_controller: unknown, error: Error): void {
-    this.#outcome.reject(error);
+  failed(error: Error, sent: boolean): void {
+    this.#outcome.reject(failureOf(this.#node.url, error, sent));
   }
 }
 

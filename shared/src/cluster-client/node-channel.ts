@@ -4,6 +4,9 @@ import type { MemberState } from '../contracts/node-api.ts';
 import { streamKeepAliveMs } from '../contracts/node-api.ts';
 import { HostWatch } from '../http/host-watch.ts';
 import type { MutualTls } from '../http/mutual-tls.ts';
+import { connector } from '../http-client/connector.ts';
+import type { ReceivedHeaders } from '../http-client/exchange.ts';
+import { HttpClient } from '../http-client/http-client.ts';
 import { HungNodeWatch } from './hung-node-watch.ts';
 import { JsonCall } from './json-call.ts';
 import { failureOf, NodeFailure } from './node-failure.ts';
@@ -14,12 +17,10 @@ import { RequestCombiner, works } from './request-combiner.ts';
 const maxConnections = 64;
 /** Connections for workers that wait for jobs, one each: as many as several gateways admit at once. */
 const maxLongPolls = 16_384;
-/** Idle connections are closed earlier than nodes close them (after 5 s or more); otherwise, a call could use one that is being closed. */
+/** Idle connections for streams are closed earlier than nodes close them (after 5 s or more); otherwise, a stream could use one that is being closed. */
 const keepAliveTimeoutMs = 4_000;
 /** Timeout for opening a TCP connection: long enough for a busy process to notice the new connection. Calls have their own timeouts. */
 const connectTimeoutMs = 3_000;
-/** Largest response in bytes: a page of 100 bodies of 256 KiB in which JSON escapes every byte. Limits the memory that a faulty node can fill. */
-const maxResponseBytes = 192 * 1024 * 1024;
 /** A stream without any data for two and a half keep-alive periods is dead, even if its connection seems open. */
 const streamSilenceMs = streamKeepAliveMs * 2.5;
 /** Milliseconds without a response after which a call checks whether the node's host has vanished, and between further checks. */
@@ -43,7 +44,7 @@ export interface ChannelRequest {
 
 export interface ChannelResponse {
   readonly status: number;
-  readonly headers: Dispatcher.ResponseData['headers'];
+  readonly headers: ReceivedHeaders;
   /** Parsed JSON, not validated yet; `undefined` if there was none. */
   readonly body: unknown;
 }
@@ -68,8 +69,8 @@ export class NodeChannel {
   /** By group. */
   readonly #publishes = new Map<string, RequestCombiner>();
   /** By method: a node reads publishes faster from connections that have carried nothing else, see `servePlainRequests`. */
-  readonly #calls: Readonly<Record<ChannelRequest['method'], Pool>>;
-  readonly #longPolls: Pool;
+  readonly #calls: Readonly<Record<ChannelRequest['method'], HttpClient>>;
+  readonly #longPolls: HttpClient;
   readonly #streams: Pool;
 
   /** `tls` is used for https URLs. */
@@ -79,18 +80,20 @@ export class NodeChannel {
     this.health = new NodeHealth(clock);
     this.host = new HostWatch(url);
     this.works = new RequestCombiner((request) => this.request(request), clock, works);
-    const shared = {
+    const connect = connector({ timeoutMs: connectTimeoutMs, tls });
+    const forCalls = { connect, maxConnections, clock };
+    this.#calls = { GET: new HttpClient(url, forCalls), POST: new HttpClient(url, forCalls) };
+    // These are separate from short calls, whose connections they would all occupy. The node limits the number of streams.
+    this.#longPolls = new HttpClient(url, { ...forCalls, maxConnections: maxLongPolls });
+    this.#streams = new Pool(url, {
+      connect,
       keepAliveTimeout: keepAliveTimeoutMs,
       keepAliveMaxTimeout: keepAliveTimeoutMs,
-      // A proxy in front of a node may offer HTTP/2, but the limits and timeouts here are meant for HTTP/1.1 connections.
+      // A proxy in front of a node may offer HTTP/2, but the timeouts here are meant for HTTP/1.1 connections.
       allowH2: false,
-      connect: tls?.connector(connectTimeoutMs) ?? { timeout: connectTimeoutMs },
-    };
-    const forCalls = { ...shared, connections: maxConnections, maxResponseSize: maxResponseBytes };
-    this.#calls = { GET: new Pool(url, forCalls), POST: new Pool(url, forCalls) };
-    // These are separate from short calls, whose connections they would all occupy. The node limits the number of streams.
-    this.#longPolls = new Pool(url, { ...forCalls, connections: maxLongPolls });
-    this.#streams = new Pool(url, { ...shared, headersTimeout: 10_000, bodyTimeout: streamSilenceMs });
+      headersTimeout: 10_000,
+      bodyTimeout: streamSilenceMs,
+    });
   }
 
   /** Returns the queue for publishes of this group; see `Call`. */
@@ -105,10 +108,13 @@ export class NodeChannel {
 
   /** Sends a request. Throws `NodeFailure`, or the reason with which `signal` was aborted. */
   async request(request: ChannelRequest): Promise<ChannelResponse> {
-    const { method, path, headers, body = null, timeoutMs, signal } = request;
+    const { method, path, body, timeoutMs, signal } = request;
     signal?.throwIfAborted();
-    const call = new JsonCall(this.host);
-    const abort = (): void => call.abort(new Error('the caller has aborted the call'));
+    const headers: string[] = [];
+    for (const name in request.headers) headers.push(name, request.headers[name] ?? '');
+    const client = request.isLongPoll === true ? this.#longPolls : this.#calls[method];
+    const call = new JsonCall(this, client, { method, path, headers, body, upgrade: false });
+    const abort = (): void => call.abort(signal?.reason);
     const timer = setTimeout(() => {
       call.abort(new NodeFailure('timeout', `${this.url} did not respond within ${Math.ceil(timeoutMs)} ms`));
     }, timeoutMs);
@@ -117,12 +123,7 @@ export class NodeChannel {
       call.abort(this.#vanished(call.isSent ? 'timeout' : 'refused')),
     );
     try {
-      const pool = request.isLongPoll === true ? this.#longPolls : this.#calls[method];
-      pool.dispatch({ method, path, headers, body }, call);
       return await call.response;
-    } catch (error) {
-      signal?.throwIfAborted();
-      throw failureOf(this.url, error);
     } finally {
       clearTimeout(timer);
       leaveHost();

@@ -29,12 +29,12 @@ const codesBeforeSending = new Set([
 ]);
 const timeouts = new Set(['UND_ERR_HEADERS_TIMEOUT', 'UND_ERR_BODY_TIMEOUT']);
 
-/** Converts a transport error. */
-export function failureOf(url: string, error: unknown): NodeFailure {
+/** Converts a transport error. `maybeSent`: false if it is known that no part of the request was sent. */
+export function failureOf(url: string, error: unknown, maybeSent = true): NodeFailure {
   if (error instanceof NodeFailure) return error;
   if (!(error instanceof Error)) return new NodeFailure('broken', `${url}: ${String(error)}`);
   const cause = connectionError(error);
-  return new NodeFailure(kindOf(error), `${url}: ${cause.message}`, cause);
+  return new NodeFailure(maybeSent ? kindOf(error) : 'refused', `${url}: ${cause.message}`, cause);
 }
 
 function kindOf(error: unknown): NodeFailure['kind'] {

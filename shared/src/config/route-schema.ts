@@ -92,7 +92,7 @@ const routeSchema = z
       .enum(['dispatch', 'proxy', 'http2'])
       .default('dispatch')
       .describe(
-        'How the upstream gets requests: http2 by HTTP/2, which gRPC needs; the others by HTTP/1.1 with undici (dispatch) or http-proxy-middleware (proxy), which needs more processor time.',
+        'How the upstream gets requests: http2 by HTTP/2, which gRPC needs; the others by HTTP/1.1 with the gateway’s own client (dispatch) or http-proxy-middleware (proxy), which needs more processor time.',
       ),
     webSockets: z.boolean().default(false).describe('Whether clients may open WebSockets on this route.'),
     scopes: z

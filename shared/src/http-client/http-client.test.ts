@@ -1,0 +1,288 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer as createHttpServer } from 'node:http';
+import { createServer } from 'node:net';
+import { PassThrough, Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
+import { test } from 'node:test';
+import { setImmediate as turn } from 'node:timers/promises';
+import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
+import { until } from '@grapevine/test/fixtures/until.ts';
+import { ManualClock } from '../clock.ts';
+import { connector } from './connector.ts';
+import { HttpClient } from './http-client.ts';
+
+const empty = 'HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n';
+const connect = connector({ timeoutMs: 30_000 });
+
+/** Starts `server` and a client for it. `sockets` are the server's connections, `opened` the client's. */
+async function start(t, server, options = {}) {
+  const [sockets, opened] = [[], []];
+  server.on('connection', (socket) => sockets.push(socket.on('error', () => {})));
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const clock = new ManualClock();
+  const client = new HttpClient(`http://127.0.0.1:${server.address().port}`, {
+    connect: (address, done) => void opened.push(connect(address, done)),
+    clock,
+    ...options,
+  });
+  t.after(() => {
+    client.destroy();
+    for (const socket of sockets) socket.destroy();
+    server.close();
+  });
+  return { client, clock, sockets, opened };
+}
+
+/** A server that calls `respond` for the head of every request. */
+const rawServer = (respond) =>
+  createServer((socket) =>
+    socket.on('data', (bytes) => {
+      if (bytes.includes(' HTTP/1.1\r\n')) respond(socket, bytes.toString('latin1'));
+    }),
+  );
+
+/** `outcome` resolves with the response, or with `error` and `sent`. */
+function send(client, options = {}, sink = {}) {
+  const { promise: outcome, resolve } = Promise.withResolvers();
+  const response = { interims: [], body: '' };
+  const outgoing = client.send(
+    { method: 'GET', path: '/', headers: [], body: undefined, upgrade: false, ...options },
+    {
+      interim: (status) => response.interims.push(status),
+      started: (status, headers) => Object.assign(response, { status, headers }),
+      received: (chunk) => {
+        response.body += chunk.toString('latin1');
+      },
+      ended: () => resolve(response),
+      upgraded: (headers, socket) => resolve({ headers, socket }),
+      failed: (error, sent) => resolve({ error, sent }),
+      ...sink,
+    },
+  );
+  return { outgoing, outcome };
+}
+const ask = (...args) => send(...args).outcome;
+
+test("Node's server gets every kind of body unchanged, on one connection", async (t) => {
+  const echo = createHttpServer(async (request, response) => {
+    const framing = request.headers['transfer-encoding'] ?? request.headers['content-length'];
+    response.writeHead(200, { framing, name: request.headers['name'] }).end(await buffer(request));
+  });
+  const { client, sockets } = await start(t, echo);
+  const large = Buffer.alloc(3_000_000, 'abcäö');
+  const stream = () => Readable.from([large.subarray(0, 1), Buffer.alloc(0), large.subarray(1)]);
+  const cases = [
+    [undefined, '', '0'],
+    ['abc', 'abc', '3'],
+    ['ä€', 'ä€', '5'],
+    [Buffer.of(0, 255), Buffer.of(0, 255), '2'],
+    [large, large, '3000000'],
+    [stream(), large, 'chunked'],
+    [stream(), large, '3000000', ['content-length', '3000000']],
+  ];
+  for (const [body, expected, framing, more = []] of cases) {
+    const response = await ask(client, { method: 'POST', body, headers: ['name', 'J\xf6rg', ...more] });
+    assert.ok(Buffer.from(response.body, 'latin1').equals(Buffer.from(expected)), framing);
+    assert.deepEqual([response.headers.framing, response.headers.name], [framing, 'J\xf6rg']);
+  }
+  assert.equal(sockets.length, 1);
+});
+
+test('sends nothing that could add a header or a request', async (t) => {
+  const { client, opened } = await start(t, createServer());
+  const requests = [
+    { method: 'GET /' },
+    ...['', '/ HTTP/1.1', '/\r\n', '/\u010a'].map((path) => ({ path })),
+    ...['', 'a b', 'a:', 'a\r\nb'].map((name) => ({ headers: [name, 'x'] })),
+    ...['a\r\nb: c', 'a\n', '\0', '\u010d\u010a'].map((value) => ({ headers: ['name', value] })),
+    { headers: ['content-length', '-1'] },
+  ];
+  for (const request of requests) {
+    const { error, sent } = await ask(client, request);
+    assert.ok(error instanceof RangeError && !sent, JSON.stringify(request));
+  }
+  assert.equal(opened.length, 0);
+});
+
+test('a body that fails or has another length than stated never looks complete', async (t) => {
+  const complete = [];
+  const server = createHttpServer((request) => request.resume().on('end', () => complete.push(request.url)));
+  const { client, sockets } = await start(t, server);
+  const broken = new Error('broken');
+  const failing = async function* () {
+    yield Buffer.from('a');
+    throw broken;
+  };
+  const destroyed = new PassThrough().on('error', () => {}).destroy(broken);
+  for (const body of [Readable.from(failing()), destroyed]) {
+    assert.equal((await ask(client, { method: 'POST', body })).error, broken);
+  }
+  for (const text of ['a', 'abc']) {
+    const body = Readable.from([Buffer.from(text)]);
+    const { error } = await ask(client, { method: 'POST', body, headers: ['content-length', '2'] });
+    assert.match(error.message, /stated length/);
+  }
+  await until(() => sockets.length === 4 && sockets.every(({ destroyed }) => destroyed));
+  assert.deepEqual(complete, []);
+});
+
+test('a connection is not reused if anything could be left on it', async (t) => {
+  const upload = new PassThrough();
+  const cases = [
+    [`${empty}HTTP/1.1 200 OK\r\n`, {}],
+    ['HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 0\r\n\r\n', {}],
+    ['HTTP/1.1 200 OK\r\nKeep-Alive: timeout=2\r\nContent-Length: 0\r\n\r\n', {}],
+    ['HTTP/1.1 204 No Content\r\nContent-Length: 5\r\n\r\n', {}],
+    [empty, { method: 'HEAD' }],
+    [empty, { body: 'a body with GET' }],
+    [empty, { method: 'POST', body: upload }],
+  ];
+  const { client, opened } = await start(
+    t,
+    rawServer((socket) => socket.write(cases[opened.length - 1][0])),
+  );
+  for (const [i, [, request]] of cases.entries()) {
+    assert.ok((await ask(client, request)).status >= 200);
+    assert.ok(opened[i].destroyed, `case ${i}`);
+  }
+  assert.ok(upload.destroyed);
+});
+
+test('data on an idle connection does not become the response to the next request', async (t) => {
+  const { client, sockets } = await start(
+    t,
+    rawServer((socket) => socket.write(empty)),
+  );
+  await ask(client);
+  await turn();
+  // The client has not seen it when the request begins.
+  sockets[0].write('HTTP/1.1 500 Stray\r\nContent-Length: 0\r\n\r\n');
+  assert.equal((await ask(client)).status, 200);
+  assert.equal(sockets.length, 2);
+});
+
+test('reuses the connection that was used last, until it has been idle for too long', async (t) => {
+  const held = [];
+  const { client, clock, sockets } = await start(
+    t,
+    rawServer((socket) => held.push(socket)),
+  );
+  const both = [ask(client), ask(client)];
+  await until(() => held.length === 2);
+  held[1].write(empty);
+  await Promise.race(both);
+  held[0].write(empty);
+  await Promise.all(both);
+  clock.advance(3_999);
+  const third = ask(client);
+  assert.equal(await until(() => held[2]), held[0]);
+  held[2].write(empty);
+  await third;
+  clock.advance(1);
+  await until('the unused one is closed', () => held[1].destroyed);
+  clock.advance(4_000);
+  send(client);
+  await until(() => held[3]);
+  assert.equal(sockets.length, 3);
+});
+
+test('keeps a limited number of idle connections', async (t) => {
+  const { client, opened } = await start(
+    t,
+    rawServer((socket) => socket.write(empty)),
+  );
+  await Promise.all(Array.from({ length: 300 }, () => ask(client)));
+  assert.equal(opened.filter(({ destroyed }) => !destroyed).length, 256);
+});
+
+test('above the limit of connections, requests wait in order; cancelled ones are never sent', async (t) => {
+  const paths = [];
+  const respond = (socket, head) => {
+    paths.push(head.split(' ')[1]);
+    if (paths.length > 1) socket.write(empty);
+  };
+  const { client } = await start(t, rawServer(respond), { maxConnections: 1 });
+  const [a, b, c, d] = ['/a', '/b', '/c', '/d'].map((path) => send(client, { path }));
+  await until(() => paths.length > 0);
+  assert.deepEqual([a.outgoing.sent, b.outgoing.sent], [true, false]);
+  c.outgoing.cancel();
+  a.outgoing.cancel();
+  await Promise.all([b.outcome, d.outcome]);
+  assert.deepEqual(paths, ['/a', '/b', '/d']);
+});
+
+test('says whether a failed request may have arrived', async (t) => {
+  const nobody = new HttpClient(`http://127.0.0.1:${await lastingPort()}`, { connect, clock: new ManualClock() });
+  const refused = await ask(nobody);
+  assert.deepEqual([refused.error.code, refused.sent], ['ECONNREFUSED', false]);
+  for (const text of ['', 'HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\na', 'HTTP/1.1 101 x\r\nUpgrade: x\r\n\r\n']) {
+    const { client } = await start(
+      t,
+      rawServer((socket) => socket.end(text)),
+    );
+    assert.equal((await ask(client)).sent, true, text);
+  }
+});
+
+test('reports interim responses except 100, and a body that ends with the connection', async (t) => {
+  const text = 'HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 103 Early Hints\r\n\r\nHTTP/1.1 200 OK\r\n\r\nrest';
+  const { client } = await start(
+    t,
+    rawServer((socket) => socket.end(text)),
+  );
+  assert.deepEqual(await ask(client), { interims: [103], status: 200, headers: {}, body: 'rest' });
+});
+
+test('a paused response is not read, and its flow cannot pause the next one', async (t) => {
+  const size = 20_000_000;
+  const server = createHttpServer((request, response) => response.end(Buffer.alloc(request.url === '/' ? 1 : size)));
+  const { client, sockets, opened } = await start(t, server);
+  let [bytes, flow] = [0, undefined];
+  const started = (_status, _headers, given) => {
+    flow = given;
+    flow.pause();
+  };
+  const large = ask(client, { path: '/large' }, { started, received: ({ length }) => (bytes += length) });
+  await until(() => flow !== undefined && opened[0].readableLength > 0);
+  assert.ok(bytes < 100_000);
+  flow.resume();
+  await large;
+  assert.equal(bytes, size);
+  await ask(client, {}, { started });
+  flow.pause();
+  assert.equal((await ask(client)).status, 200);
+  assert.equal(sockets.length, 1);
+});
+
+test('an upgrade hands over the socket with the bytes that followed the head', async (t) => {
+  const { client } = await start(
+    t,
+    rawServer((socket, head) => socket.end(`HTTP/1.1 101 x\r\nUpgrade: websocket\r\n\r\n${head}`)),
+  );
+  const { socket } = await ask(client, { upgrade: true });
+  client.destroy();
+  assert.match(String(await buffer(socket)), /^GET .*connection: upgrade\r\nupgrade: websocket\r\n\r\n$/s);
+});
+
+test('close waits for open requests, destroy ends them, and both refuse new ones', async (t) => {
+  const held = [];
+  const hold = () => rawServer((socket) => held.push(socket));
+  const closing = await start(t, hold());
+  const open = ask(closing.client);
+  const closed = closing.client.close();
+  assert.equal((await ask(closing.client)).sent, false);
+  (await until(() => held[0])).write(empty);
+  assert.equal((await open).status, 200);
+  await closed;
+  assert.ok(closing.opened[0].destroyed);
+
+  const { client } = await start(t, hold(), { maxConnections: 1 });
+  const outcomes = [ask(client), ask(client)];
+  await until(() => held[1]);
+  client.destroy();
+  assert.deepEqual(
+    (await Promise.all(outcomes)).map(({ sent }) => sent),
+    [true, false],
+  );
+});
