@@ -1,4 +1,4 @@
-import { encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
+import { encodeToken, GrowingToken } from '@grapevine/shared/contracts/consistency-token.ts';
 import type { Draft, PublishRequest, PublishResult } from '@grapevine/shared/contracts/node-api.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { requirePublishable } from '@grapevine/shared/log/entry.ts';
@@ -50,6 +50,7 @@ export class Publisher {
   readonly #open = new Map<number, { resolve(settled: SettledOutcome): void; reject(error: Error): void }>();
   /** Idempotency keys of messages that are not in the views yet. Limited by the replica's queue. */
   readonly #inFlight = new Map<string, Promise<KnownMessage>>();
+  readonly #ownToken = new GrowingToken(new Map());
   #queue: PublishOrder[] = [];
   #nextTicket = 1;
   #drained: (() => void) | undefined;
@@ -103,7 +104,8 @@ export class Publisher {
     const results = placements.map(
       ({ id, seq, hlc }): Result => ({ id, seq, hlc, origin, duplicate: false, heldBy, idMayChange: false }),
     );
-    return { results, token: tokenOf(results.slice(-1)), acknowledged };
+    this.#ownToken.advance(origin, (placements.at(-1)?.seq ?? 0) + 1);
+    return { results, token: this.#ownToken.toString(), acknowledged };
   }
 
   /** Publishes those of the messages whose idempotency keys are new. */

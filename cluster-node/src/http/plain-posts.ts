@@ -1,5 +1,5 @@
 import { watermarksHeader } from '@grapevine/shared/contracts/headers.ts';
-import { disconnectSignal } from '@grapevine/shared/http/disconnect-signal.ts';
+import { closeSignal } from '@grapevine/shared/http/disconnect-signal.ts';
 import type { HttpResponse } from '@grapevine/shared/http/http-exchange.ts';
 import { parseJson } from '@grapevine/shared/http/parse-json.ts';
 import type { PlainHandler } from '@grapevine/shared/http/plain-connections.ts';
@@ -99,7 +99,7 @@ function routesFor(options: PlainPostsOptions): (url: string) => PostRoute | und
   const works: PostRoute = {
     route: '/v1/works',
     async respond({ request, response }) {
-      const signal = disconnectSignal(response);
+      const signal = closeSignal(request.socket);
       const body = await workers.workForEach(parseJson(request.body), signal);
       if (!signal.aborted) sendJson(response, 200, body);
     },
@@ -118,7 +118,7 @@ function workerRoute(workers: WorkerActions, url: string): PostRoute | undefined
     route: `/v1/queues/:group/${action}`,
     async respond({ request, response, identity }) {
       requireScope(identity, 'queues:work');
-      const signal = disconnectSignal(response);
+      const signal = closeSignal(request.socket);
       const body = await workers[action]({ identity, group, body: parseJson(request.body), signal });
       if (!signal.aborted) sendJson(response, 200, body);
     },

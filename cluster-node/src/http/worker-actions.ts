@@ -10,7 +10,6 @@ import {
   type WorkResponse,
   workRequestSchema,
 } from '@grapevine/shared/contracts/queue-api.ts';
-import { usualWork } from '@grapevine/shared/contracts/usual-work.ts';
 import { workBatchSchema } from '@grapevine/shared/contracts/work-batch.ts';
 import { parseInput } from '@grapevine/shared/http/parse.ts';
 import { type Identity, requireScope } from '@grapevine/shared/identity/identity.ts';
@@ -67,7 +66,7 @@ export class WorkerActions
 
   /** Settles jobs and leases the next ones. */
   work(request: WorkerRequest): Promise<WorkResponse> {
-    return this.#work(request, usualWork(request.body) ?? parseInput(workRequestSchema, request.body, 'request'));
+    return this.#work(request, parseInput(workRequestSchema, request.body, 'request'));
   }
 
   /** Does the work of several workers. BFFs combine their requests like publishes. */
@@ -77,9 +76,7 @@ export class WorkerActions
       requireScope(identity, 'queues:work');
       const group = parseInput(groupNameSchema, one.group, 'group');
       const request = { identity, group, body: one.request, signal };
-      const usual = usualWork(one.request);
-      const isSingle = usual?.count === 1;
-      const work = isSingle ? usual : parseInput(singleWorkSchema, one.request, 'request');
+      const work = parseInput(singleWorkSchema, one.request, 'request');
       return { status: 200, body: await this.#work(request, work) };
     };
     return { responses: await respondToEach(this.#batches, '/v1/queues/:group/work', works, respond) };

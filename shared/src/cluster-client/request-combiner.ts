@@ -1,4 +1,5 @@
 import type { Clock } from '../clock.ts';
+import { compiledIfBusy } from '../compiled-schema.ts';
 import { identityHeader } from '../contracts/headers.ts';
 import { limits } from '../contracts/limits.ts';
 import { publishBatchResponseSchema } from '../contracts/publish-batch.ts';
@@ -203,7 +204,7 @@ function batchOf(waiting: readonly Waiting[], { list }: Combination): string {
 }
 
 function responsesIn({ status, body }: ChannelResponse): ChannelResponse[] {
-  const parsed = status === 200 ? publishBatchResponseSchema.safeParse(body) : undefined;
+  const parsed = status === 200 ? compiledIfBusy(publishBatchResponseSchema).safeParse(body) : undefined;
   return (parsed?.data?.responses ?? []).map(({ status, body, retryAfter }) => ({
     status,
     body,

@@ -1,4 +1,5 @@
 import type { z } from 'zod';
+import { compiledIfBusy } from '../compiled-schema.ts';
 import type { ErrorCode } from '../errors/catalogue.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
 import { errorFromProblem } from '../errors/problem.ts';
@@ -104,7 +105,7 @@ export function notAcceptedError(failure: NotAccepted): GrapevineError {
 }
 
 function decoded<Schema extends z.ZodType>(schema: Schema, response: ChannelResponse): z.output<Schema> {
-  const parsed = schema.safeParse(response.body);
+  const parsed = compiledIfBusy(schema).safeParse(response.body);
   if (parsed.success) return parsed.data;
   throw new NodeFailure('broken', `sent an invalid response: ${describeIssues(parsed.error.issues)}`);
 }

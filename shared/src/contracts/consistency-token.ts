@@ -35,7 +35,8 @@ export class GrowingToken {
   }
 
   toString(): string {
-    return String.fromCharCode(...this.#text);
+    // Spreading a typed array would take several times as long.
+    return Reflect.apply(String.fromCharCode, undefined, this.#text);
   }
 
   /** Returns the characters of the token after the reader has got the first `size` entries of `origin`, at least one. Valid until the next call. */

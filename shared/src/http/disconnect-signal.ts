@@ -1,3 +1,4 @@
+import type { Socket } from 'node:net';
 import type { WatchedResponse } from './http-exchange.ts';
 
 /**
@@ -10,4 +11,18 @@ export function disconnectSignal(response: WatchedResponse): AbortSignal {
     if (!response.writableFinished) disconnected.abort();
   });
   return disconnected.signal;
+}
+
+const closeSignals = new WeakMap<Socket, AbortSignal>();
+
+/** Returns a signal that is aborted when a connection closes. All its requests share it, because creating one costs more than a short request. */
+export function closeSignal(socket: Socket): AbortSignal {
+  return closeSignals.getOrInsertComputed(socket, watchClose);
+}
+
+function watchClose(socket: Socket): AbortSignal {
+  if (socket.destroyed) return AbortSignal.abort();
+  const closed = new AbortController();
+  socket.once('close', () => closed.abort());
+  return closed.signal;
 }

@@ -1,4 +1,5 @@
 import type { z } from 'zod';
+import { compiledIfBusy } from '../compiled-schema.ts';
 import type { ErrorCode } from '../errors/catalogue.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
 import { issueMessage } from './zod-messages.ts';
@@ -15,7 +16,7 @@ export function parseInput<Schema extends z.ZodType>(
   what: string,
   code: ErrorCode | ((issues: readonly z.core.$ZodIssue[]) => ErrorCode) = 'INVALID_ARGUMENT',
 ): z.output<Schema> {
-  const parsed = schema.safeParse(input, { error: issueMessage });
+  const parsed = compiledIfBusy(schema).safeParse(input, { error: issueMessage });
   if (parsed.success) return parsed.data;
   const { issues } = parsed.error;
   throw new GrapevineError(typeof code === 'string' ? code : code(issues), `${what}: ${describeIssues(issues)}.`);

@@ -1,5 +1,6 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { traceparentHeader } from '../tracing/traceparent.ts';
+import { HeaderLines } from './header-lines.ts';
 import type { HttpRequest } from './http-exchange.ts';
 
 /** A complete request. */
@@ -13,11 +14,11 @@ export interface PlainRequest extends HttpRequest {
 /** What the first bytes on a connection are: a complete request, the beginning of one, or something that needs a full HTTP parser. */
 export type ReadRequest = Omit<PlainRequest, 'socket'> | 'incomplete' | 'other';
 
+const requestLine = /^(GET|POST) (\/[!-~]*) HTTP\/1\.1\r\n(?!\r)/;
 /** Values have no control characters, and no spaces around them. Only a full parser should interpret anything else. */
-const plainHead =
-  /^(GET|POST) (\/[!-~]*) HTTP\/1\.1\r\n(?:[A-Za-z\d-]+: (?![\t ])[\t -~\x80-\xff]*(?<![\t ])\r\n)+\r\n$/;
+const plainLines = new HeaderLines(/^[A-Za-z\d-]+: (?![\t ])[\t -~\x80-\xff]*(?<![\t ])$/);
 /** Change how the rest of the connection has to be read. */
-const specialHeaders = ['transfer-encoding', 'expect', 'upgrade', 'trailer', 'te'];
+const specialHeaders: ReadonlySet<string> = new Set(['transfer-encoding', 'expect', 'upgrade', 'trailer', 'te']);
 const endOfHead = Buffer.from('\r\n\r\n');
 
 /**
@@ -29,10 +30,10 @@ export function readPlainRequest(bytes: Buffer, maxHeadBytes: number, maxBodyByt
   if (headBytes < endOfHead.length) return bytes.length > maxHeadBytes ? 'other' : 'incomplete';
   if (headBytes > maxHeadBytes) return 'other';
   const head = bytes.toString('latin1', 0, headBytes);
-  const [, method, url] = plainHead.exec(head) ?? [];
+  const [, method, url] = requestLine.exec(head) ?? [];
   if (method === undefined || url === undefined) return 'other';
   const headers = headersIn(head);
-  if (headers === undefined || specialHeaders.some((name) => headers[name] !== undefined)) return 'other';
+  if (headers === undefined) return 'other';
   const { connection = 'keep-alive', 'content-length': length = '0' } = headers;
   if (connection !== 'keep-alive' || !/^\d{1,10}$/.test(length) || Number(length) > maxBodyBytes) return 'other';
   const end = headBytes + Number(length);
@@ -51,17 +52,14 @@ export function isUsualPost({ method, headers }: PlainRequest, recordsTraces: bo
   );
 }
 
-/** Returns undefined if a header is repeated. */
+/** Returns undefined if a header is unusual, special or repeated. */
 function headersIn(head: string): IncomingHttpHeaders | undefined {
+  const lines = plainLines.read(head);
+  if (lines === undefined) return undefined;
   const headers: Record<string, string> = {};
-  let start = head.indexOf('\r\n') + 2;
-  while (start < head.length - 2) {
-    const colon = head.indexOf(':', start);
-    const end = head.indexOf('\r\n', colon);
-    const name = head.slice(start, colon).toLowerCase();
-    if (headers[name] !== undefined) return undefined;
-    headers[name] = head.slice(colon + 2, end);
-    start = end + 2;
+  for (const { name, value } of lines) {
+    if (headers[name] !== undefined || specialHeaders.has(name)) return undefined;
+    headers[name] = value;
   }
   return headers;
 }

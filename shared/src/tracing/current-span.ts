@@ -18,7 +18,7 @@ export function within(tracing: Tracing, span: Span, work: () => void): void {
  * Runs `work` in a new child of the current span, which ends with it. `work` receives the `traceparent` for its requests to other processes.
  * Without a current span, only runs `work`.
  */
-export async function traced<Result>(
+export function traced<Result>(
   name: string,
   kind: SpanKind,
   attributes: Attributes,
@@ -27,7 +27,13 @@ export async function traced<Result>(
   const above = current.getStore();
   if (above === undefined) return work(undefined);
   const { tracing } = above;
-  const span = tracing.begin(name, kind, above.span.traceparent, attributes);
+  return runIn({ tracing, span: tracing.begin(name, kind, above.span.traceparent, attributes) }, work);
+}
+
+async function runIn<Result>(
+  { tracing, span }: Current,
+  work: (traceparent: string) => Promise<Result>,
+): Promise<Result> {
   try {
     const result = await current.run({ tracing, span }, () => work(span.traceparent));
     span.end();
