@@ -1,4 +1,5 @@
 import { readFileSync } from 'node:fs';
+import { compiledIfBusy } from '@grapevine/shared/compiled-schema.ts';
 import { buildSchema, Kind, type OperationDefinitionNode, parse, type SelectionSetNode, validate } from 'graphql';
 import type { z } from 'zod';
 import { type Context, resolvers } from './resolvers.ts';
@@ -38,7 +39,7 @@ export async function run<Result extends z.ZodType>(
 ): Promise<z.output<Result>> {
   // The routes pass the variables that the document declares.
   const found = await resolvers[field](variables as never, context);
-  return result.parse({ [field]: selected(found, selection) });
+  return compiledIfBusy(result).parse({ [field]: selected(found, selection) });
 }
 
 function isField(name: string | undefined): name is keyof typeof resolvers {
