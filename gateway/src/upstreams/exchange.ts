@@ -3,7 +3,7 @@ import { timeLeftHeader } from '@grapevine/shared/contracts/headers.ts';
 import type { HttpRequestOptions } from '@grapevine/shared/http-client/exchange.ts';
 import type { UpstreamResponse } from '../upstream-response.ts';
 import { Attempt, type AttemptOwner } from './attempt.ts';
-import type { StreamedBody } from './request-body.ts';
+import { StreamedBody } from './request-body.ts';
 import type { Engine } from './upstream.ts';
 
 /** An instance that got the request. */
@@ -78,9 +78,10 @@ export class Exchange {
     for (const attempt of this.#attempts) if (attempt.settledResponse !== response) attempt.cancel();
   }
 
-  /** Cancels all attempts, because the client has its response or has disconnected. */
+  /** Cancels all attempts, because the client has its response or has disconnected. Discards the rest of its body. */
   cancel(): void {
     this.#cancelled = true;
     for (const attempt of this.#attempts) attempt.cancel();
+    if (this.options.body instanceof StreamedBody) this.options.body.destroy();
   }
 }
