@@ -172,7 +172,8 @@ export class Http2Response implements EdgeResponse {
 }
 
 function byName(list: readonly string[]): Record<string, string[]> {
-  const values: Record<string, string[]> = {};
+  // A header can be called `constructor`.
+  const values: Record<string, string[]> = Object.create(null);
   for (let index = 0; index < list.length; index += 2) {
     const name = list[index] ?? '';
     values[name] = [...(values[name] ?? []), list[index + 1] ?? ''];

@@ -176,3 +176,11 @@ test('requests that are on their way when the gateway stops are served, and even
   await stopped;
   last.close();
 });
+
+test('an interim response may have a header called constructor', async () => {
+  gateway.web.respondWith((_request, response) => {
+    response.writeEarlyHints({ link: '</a>; rel=preload', constructor: 'x' });
+    response.end('ok');
+  });
+  assert.equal(await curl('/web/x', '--http2-prior-knowledge'), 'ok 2 200');
+});

@@ -67,20 +67,21 @@ export class ClientRequest implements OutgoingRequest, ConnectionUser, ResponseL
   }
 
   onData(bytes: Buffer): void {
-    let extraBytes: number | undefined;
     try {
-      extraBytes = this.#parser.read(bytes);
+      const extraBytes = this.#parser.read(bytes);
+      if (extraBytes === undefined) return;
+      if (this.#response?.status === 101) this.#upgrade(this.#response, bytes.subarray(bytes.length - extraBytes));
+      else this.#complete(extraBytes === 0);
     } catch (error) {
-      if (!(error instanceof MalformedResponse)) throw error;
-      this.fail(error);
+      // A defect of the sink counts too. The server chooses what it gets, and must not be able to end the process.
+      this.fail(error as Error);
     }
-    if (extraBytes === undefined) return;
-    if (this.#response?.status === 101) this.#upgrade(this.#response, bytes.subarray(bytes.length - extraBytes));
-    else this.#complete(extraBytes === 0);
   }
 
-  onEnd(): void {
-    if (this.#parser.endsWithConnection) this.#complete(false);
+  /** Simple servers reset the connection after an error, because they have not read the body of the request. */
+  onEnd(isReset: boolean): void {
+    const isError = (this.#response?.status ?? 0) >= 400;
+    if (this.#parser.endsWithConnection && (!isReset || isError)) this.#complete(false);
   }
 
   onHead(head: ResponseHead): void {
@@ -96,7 +97,7 @@ export class ClientRequest implements OutgoingRequest, ConnectionUser, ResponseL
 
   #upgrade({ headers }: ResponseHead, firstBytes: Buffer): void {
     if (!this.#options.upgrade || headers['upgrade'] === undefined) {
-      this.fail(new MalformedResponse('a switch to a protocol that was not requested'));
+      throw new MalformedResponse('a switch to a protocol that was not requested');
     }
     const [sink, connection] = [this.#sink, this.#connection];
     this.#end();
@@ -123,6 +124,8 @@ export class ClientRequest implements OutgoingRequest, ConnectionUser, ResponseL
     this.#connection = undefined;
     this.#upload?.stop();
     this.#upload = undefined;
+    const { body } = this.#options;
+    if (body instanceof Readable) body.destroy();
   }
 }
 

@@ -3,8 +3,8 @@ import type { Socket } from 'node:net';
 /** What a connection reports to the request that uses it. */
 export interface ConnectionUser {
   onData(bytes: Buffer): void;
-  /** The server has closed the connection after all its data. */
-  onEnd(): void;
+  /** The server has closed the connection. After a reset, some of its data may be lost. */
+  onEnd(isReset: boolean): void;
   fail(error: Error): void;
 }
 
@@ -73,11 +73,14 @@ export class Connection {
   };
 
   readonly #onEnd = (): void => {
-    this.#user?.onEnd();
+    this.#user?.onEnd(false);
     this.#onClose();
   };
 
-  readonly #onError = (error: Error): void => this.close(error);
+  readonly #onError = (error: NodeJS.ErrnoException): void => {
+    if (error.code === 'ECONNRESET') this.#user?.onEnd(true);
+    this.close(error);
+  };
 
   readonly #onClose = (): void => this.close(this.#user && new Error('the server has closed the connection'));
 }

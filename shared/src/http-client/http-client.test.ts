@@ -214,8 +214,9 @@ test('above the limit of connections, requests wait in order; cancelled ones are
 
 test('says whether a failed request may have arrived', async (t) => {
   const nobody = new HttpClient(`http://127.0.0.1:${await lastingPort()}`, { connect, clock: new ManualClock() });
-  const refused = await ask(nobody);
-  assert.deepEqual([refused.error.code, refused.sent], ['ECONNREFUSED', false]);
+  const body = new PassThrough();
+  const refused = await ask(nobody, { method: 'POST', body });
+  assert.deepEqual([refused.error.code, refused.sent, body.destroyed], ['ECONNREFUSED', false, true]);
   for (const text of ['', 'HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\na', 'HTTP/1.1 101 x\r\nUpgrade: x\r\n\r\n']) {
     const { client } = await start(
       t,
@@ -232,6 +233,41 @@ test('reports interim responses except 100, and a body that ends with the connec
     rawServer((socket) => socket.end(text)),
   );
   assert.deepEqual(await ask(client), { interims: [103], status: 200, headers: {}, body: 'rest' });
+});
+
+test('a reset ends the body of an error, but may hide that another body is incomplete', async (t) => {
+  for (const [status, expected] of [
+    [413, { status: 413, code: undefined }],
+    [200, { status: undefined, code: 'ECONNRESET' }],
+  ]) {
+    const { client, sockets } = await start(
+      t,
+      rawServer((socket) => socket.write(`HTTP/1.0 ${status} x\r\n\r\ntext`)),
+    );
+    const outcome = await ask(client, {}, { received: () => sockets[0].resetAndDestroy() });
+    assert.deepEqual({ status: outcome.status, code: outcome.error?.code }, expected);
+  }
+});
+
+test('a receiver that throws fails only its own request', async (t) => {
+  const { client } = await start(
+    t,
+    rawServer((socket) => socket.write(empty)),
+  );
+  const thrown = new Error('thrown');
+  const started = () => {
+    throw thrown;
+  };
+  assert.equal((await ask(client, {}, { started })).error, thrown);
+  assert.equal((await ask(client)).status, 200);
+});
+
+test('a DELETE with a body does not make the server look as if it were stopping', async (t) => {
+  const { client } = await start(
+    t,
+    createHttpServer((_request, response) => response.end()),
+  );
+  assert.equal((await ask(client, { method: 'DELETE', body: 'x' })).headers.connection, 'keep-alive');
 });
 
 test('a paused response is not read, and its flow cannot pause the next one', async (t) => {

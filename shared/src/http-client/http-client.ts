@@ -29,7 +29,7 @@ export class HttpClient {
   readonly #open = new Set<Connection>();
   readonly #idle: IdleConnections;
   /** Requests without a connection, oldest first. */
-  #waiting: ClientRequest[] = [];
+  readonly #waiting: ClientRequest[] = [];
   /** Requests for which a connection is being opened. */
   readonly #connecting = new Set<ClientRequest>();
   #isDispatchDue = false;
@@ -71,7 +71,7 @@ export class HttpClient {
   /** Closes all connections now. Open requests fail. */
   destroy(): void {
     void this.close();
-    for (const request of [...this.#waiting.splice(0), ...this.#connecting]) request.fail(closedError());
+    for (const request of [...this.#waiting, ...this.#connecting]) request.fail(closedError());
     for (const connection of this.#open) connection.close(closedError());
   }
 
@@ -86,11 +86,11 @@ export class HttpClient {
   }
 
   readonly #dispatch = (): void => {
-    const waiting = this.#waiting;
     this.#isDispatchDue = false;
-    this.#waiting = [];
-    const first = waiting.findIndex((request) => !request.hasEnded && !this.#start(request));
-    if (first !== -1) this.#waiting = waiting.slice(first).concat(this.#waiting);
+    // Sinks may send further requests meanwhile, which wait for the next turn.
+    const { length } = this.#waiting;
+    const first = this.#waiting.findIndex((request) => !request.hasEnded && !this.#start(request));
+    this.#waiting.splice(0, first === -1 ? length : first);
     if (this.#closed === undefined || this.#waiting.length > 0) return;
     this.#idle.closeAll();
     if (this.#open.size + this.#connecting.size === 0) this.#closed.resolve();

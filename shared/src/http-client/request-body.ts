@@ -41,11 +41,9 @@ export class Upload {
     body.on('data', this.#onData).on('end', this.#onEnd).on('error', onError).on('close', this.#onClose);
   }
 
-  /** Stops writing, and destroys the stream if it has not ended. */
   stop(): void {
     this.#socket.off('drain', this.#onDrain);
     this.#body.off('data', this.#onData).off('end', this.#onEnd).off('close', this.#onClose);
-    this.#body.destroy();
   }
 
   /** What is ready at the same time takes one system call. */

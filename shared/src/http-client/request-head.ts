@@ -14,7 +14,7 @@ export interface RequestHead {
 const token = /^[!#$%&'*+.^_`|~\w-]+$/;
 const notInValue = /[^\t -~\x80-\xff]/;
 const target = /^[!-\xff]+$/;
-const wholeNumber = /^\d{1,15}$/;
+const wholeNumber = /^0*\d{1,15}$/;
 
 /** Servers expect a body with these methods. With others, some would read it as the next request. */
 const methodsWithBody: ReadonlySet<string> = new Set(['POST', 'PUT', 'PATCH', 'QUERY', 'PROPFIND', 'PROPPATCH']);
@@ -39,9 +39,8 @@ export function requestHead({ method, path, headers, body, upgrade }: HttpReques
   if (upgrade)
     return { text: `${text}connection: upgrade\r\nupgrade: websocket\r\n\r\n`, bodyBytes, keepsAlive: false };
   // Some servers send a body in response to HEAD, which would look like the next response.
-  const keepsAlive = method !== 'HEAD' && (expectsBody || bodyBytes === 0);
-  const connection = keepsAlive ? 'connection: keep-alive\r\n\r\n' : 'connection: close\r\n\r\n';
-  return { text: text + connection, bodyBytes, keepsAlive };
+  if (method === 'HEAD') return { text: `${text}connection: close\r\n\r\n`, bodyBytes, keepsAlive: false };
+  return { text: `${text}connection: keep-alive\r\n\r\n`, bodyBytes, keepsAlive: expectsBody || bodyBytes === 0 };
 }
 
 /** Returns undefined for a stream. */

@@ -22,7 +22,7 @@ export interface ResponseHead {
 const statusLine = /^HTTP\/1\.[01] [1-9]\d\d(?: [^\r\n]*)?\r\n/;
 /** RFC 9112 section 5. Folded lines do not match, as proxies may reject them. */
 const headerLine = /^[!#$%&'*+.^_`|~\w-]+:[\t -~\x80-\xff]*$/;
-const wholeNumber = /^\d{1,15}$/;
+const wholeNumber = /^0*\d{1,15}$/;
 const endsWithChunked = /(?:^|,)[\t ]*chunked$/i;
 const namesClose = /(?:^|[\t ,])close(?:$|[\t ,])/i;
 const namesKeepAlive = /(?:^|[\t ,])keep-alive(?:$|[\t ,])/i;

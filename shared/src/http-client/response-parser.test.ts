@@ -35,6 +35,8 @@ const valid = [
   [`${ok}Content-Length: 5\r\n\r\nhello`, { statuses: [200], body: 'hello', keepsAlive: true, extra: 0 }],
   [`${ok}Content-Length: 2\r\n\r\nhello`, { body: 'he', extra: 3 }],
   [`${ok}Content-Length: 9\r\n\r\nhello`, { body: 'hello', extra: undefined }],
+  [`${ok}Content-Length: ${'0'.repeat(19)}1\r\n\r\na`, { body: 'a', extra: 0 }],
+  [`${chunked}${'0'.repeat(15)}1\r\na\r\n0\r\n\r\n`, { body: 'a', extra: 0 }],
   [`${ok}\r\nhello`, { body: 'hello', keepsAlive: false, extra: 0 }],
   [`${chunked}2\r\nhe\r\n00A;a="b"\r\nllo\r\n\r\nabc\r\n0\r\n\r\n`, { body: 'hello\r\n\r\nabc', extra: 0 }],
   [`${chunked}1\r\na\r\n0\r\nSum: 1\r\n\r\nb`, { body: 'a', keepsAlive: true, extra: 1 }],

@@ -5,7 +5,7 @@ const maxHeadBytes = 16 * 1024;
 const endOfLine = Buffer.from('\r\n');
 const endOfHead = Buffer.from('\r\n\r\n');
 /** Extensions follow the size. They mean nothing to us (RFC 9112 section 7.1.1). */
-const chunkLine = /^([\da-f]{1,13})(?:[\t ]*;[\t -~\x80-\xff]*)?\r\n$/i;
+const chunkLine = /^0*([\da-f]{1,13})(?:[\t ]*;[\t -~\x80-\xff]*)?\r\n$/i;
 const lineFeedAlone = /(?<!\r)\n/;
 
 export interface ResponseListener {
