@@ -13,6 +13,11 @@ test('reads method, target, headers and body', () => {
   assert.equal(noBody.body.length, 0);
 });
 
+test('reads an empty header, which BFFs send with every request', () => {
+  const { headers } = read('GET / HTTP/1.1\r\ngrapevine-watermarks: \r\n\r\n');
+  assert.deepEqual(headers, { 'grapevine-watermarks': '' });
+});
+
 test('waits for the rest of a request', () => {
   const text = 'POST / HTTP/1.1\r\ncontent-length: 2\r\n\r\nhi';
   for (let length = 1; length < text.length; length++) assert.equal(read(text.slice(0, length)), 'incomplete');

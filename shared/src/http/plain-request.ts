@@ -16,7 +16,7 @@ export type ReadRequest = Omit<PlainRequest, 'socket'> | 'incomplete' | 'other';
 
 const requestLine = /^(GET|POST) (\/[!-~]*) HTTP\/1\.1\r\n(?!\r)/;
 /** Values have no control characters, and no spaces around them. Only a full parser should interpret anything else. */
-const plainLines = new HeaderLines(/^[A-Za-z\d-]+: (?![\t ])[\t -~\x80-\xff]*(?<![\t ])$/);
+const plainLines = new HeaderLines(/^[A-Za-z\d-]+: (?:(?![\t ])[\t -~\x80-\xff]+(?<![\t ]))?$/);
 /** Change how the rest of the connection has to be read. */
 const specialHeaders: ReadonlySet<string> = new Set(['transfer-encoding', 'expect', 'upgrade', 'trailer', 'te']);
 const endOfHead = Buffer.from('\r\n\r\n');
