@@ -47,7 +47,7 @@ export const publishPath: Benchmark = {
       { what: `${what}: 99th percentile of latency`, unit: 'ms', better: 'lower', targets: [], isDetail: true },
     ];
   }),
-  rounds: 3,
+  rounds: 5,
   prepare: async (quick) => {
     const { seconds, warmUpRequests } = quick ? short : usual;
     installRivals((line) => console.error(line));
