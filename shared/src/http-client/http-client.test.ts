@@ -213,9 +213,9 @@ test('above the limit of connections, requests wait in order; cancelled ones are
 });
 
 test('says whether a failed request may have arrived', async (t) => {
-  const nobody = new HttpClient(`http://127.0.0.1:${await lastingPort()}`, { connect, clock: new ManualClock() });
+  const unreachable = new HttpClient(`http://127.0.0.1:${await lastingPort()}`, { connect, clock: new ManualClock() });
   const body = new PassThrough();
-  const refused = await ask(nobody, { method: 'POST', body });
+  const refused = await ask(unreachable, { method: 'POST', body });
   assert.deepEqual([refused.error.code, refused.sent, body.destroyed], ['ECONNREFUSED', false, true]);
   for (const text of ['', 'HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\na', 'HTTP/1.1 101 x\r\nUpgrade: x\r\n\r\n']) {
     const { client } = await start(
