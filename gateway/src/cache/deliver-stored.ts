@@ -1,3 +1,4 @@
+import { oneWriteBytes } from '@grapevine/shared/http/one-write.ts';
 import type { EdgeRequest, EdgeResponse } from '../request-context.ts';
 import type { Route } from '../routes/route.ts';
 import { returnedHeaders } from '../upstreams/forwarded-headers.ts';
@@ -17,8 +18,6 @@ interface PreparedResponse {
 }
 
 const preparedResponses = new WeakMap<StoredResponse, PreparedResponse>();
-/** Up to this size, head and body are written as one text. */
-const oneWriteBytes = 16 * 1024;
 /** The gateway sets these for every response. */
 const gatewayHeaderNames = new Set(['age', 'cache-status', 'content-length']);
 

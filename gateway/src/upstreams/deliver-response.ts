@@ -1,5 +1,6 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { Duplex } from 'node:stream';
+import { oneWriteBytes } from '@grapevine/shared/http/one-write.ts';
 import type { EdgeRequest, EdgeResponse } from '../request-context.ts';
 import { CallStream } from '../rpc/call-stream.ts';
 import { grpcStatusOf } from '../rpc/grpc-status.ts';
@@ -10,9 +11,6 @@ import { ClientStream } from './client-stream.ts';
 import { explainFailure } from './failures.ts';
 import { returnedHeaders } from './forwarded-headers.ts';
 import { Tunnel } from './tunnel.ts';
-
-/** Up to this size, head and body are written as one text: copying the bytes costs less than a second write. */
-const oneWriteBytes = 16 * 1024;
 
 /** Sends an upstream's response to the client. Throws before writing anything if HTTP does not allow its head. */
 export function deliverResponse(

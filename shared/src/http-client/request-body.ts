@@ -1,9 +1,7 @@
 import type { Socket } from 'node:net';
 import type { Readable } from 'node:stream';
+import { oneWriteBytes } from '../http/one-write.ts';
 import type { RequestHead } from './request-head.ts';
-
-/** Up to this size, head and body are written as one text: copying the bytes costs less than a second write. */
-const oneWriteBytes = 16 * 1024;
 
 /** Writes a request whose body is complete. */
 export function writeWhole(socket: Socket, { text, bodyBytes }: RequestHead, body: string | Buffer = ''): void {

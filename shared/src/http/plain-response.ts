@@ -1,9 +1,7 @@
 import { STATUS_CODES, validateHeaderValue } from 'node:http';
 import type { Socket } from 'node:net';
 import type { HttpResponse } from './http-exchange.ts';
-
-/** Up to this size, head and body are written as one text: copying the bytes costs less than a second write. */
-const oneWriteBytes = 16 * 1024;
+import { oneWriteBytes } from './one-write.ts';
 
 /** The response to a `PlainRequest`. It sends the same bytes as `ServerResponse`. */
 export class PlainResponse implements HttpResponse {
