@@ -35,3 +35,22 @@ test('values whose content JSON would lose are refused by name', () => {
     assert.throws(() => draftOf('orders', value, {}), { name: 'TypeError', message: new RegExp(`found ${kind}\\.`) });
   }
 });
+
+test('such values are also refused inside a body, with their place', () => {
+  const bodies = [
+    [{ photo: new Blob(['x']) }, 'Blob in "photo"'],
+    [{ order: { tags: new Set(['a']) } }, 'Set in "tags"'],
+    [[1, Promise.resolve(2)], 'Promise in "1"'],
+    [{ bytes: Uint8Array.of(1, 2) }, 'Uint8Array in "bytes"'],
+    [{ toJSON: () => new Map([[1, 2]]) }, 'Map'],
+  ];
+  for (const [body, found] of bodies) {
+    const message = `Expected a body that JSON can represent, found ${found}.`;
+    assert.throws(() => draftOf('orders', body, {}), { name: 'TypeError', message });
+  }
+});
+
+test('empty objects, and values that say how JSON represents them, are accepted inside a body', () => {
+  const body = { a: {}, b: [], c: new Date(0), d: Buffer.of(1), e: { 0: 1 }, f: undefined, g: Object('x'), h: null };
+  assert.equal(draftOf('orders', body, {}).body, JSON.stringify(body));
+});

@@ -61,16 +61,28 @@ export function draftOf(topic: string, body: unknown, options: PublishOptions): 
   const headers = Object.keys(delivery).length === 0 ? {} : { headers: { ...options.headers, ...delivery } };
   const draft = { ...rest, ...headers, topic, idempotencyKey: options.idempotencyKey ?? randomKey() };
   if (typeof body === 'string') return { ...draft, body };
+  return { contentType: json, ...draft, body: jsonOf(body) };
+}
+
+/** Throws `TypeError` if the text would lack content of `body`. */
+function jsonOf(body: unknown): string {
   const text = JSON.stringify(body);
-  if (text === undefined || isLost(body, text)) {
-    throw new TypeError(`Expected a body that JSON can represent, found ${kindOf(body)}.`);
-  }
-  return { contentType: json, ...draft, body: text };
+  if (text === undefined) throw notJson(body, '');
+  // A replacer takes several times as long, and most texts show that nothing was lost.
+  if (text.includes('{}') || text.includes('{"0":')) JSON.stringify(body, requireContent);
+  return text;
 }
 
 /** `JSON.stringify` makes `{}` of a promise, a `Map` or a file, and an object with a number for each byte of binary data. */
-function isLost(body: unknown, text: string): boolean {
-  return (text === '{}' && kindOf(body) !== 'Object') || (ArrayBuffer.isView(body) && !('toJSON' in body));
+function requireContent(name: string, value: unknown): unknown {
+  if (typeof value !== 'object' || Array.isArray(value) || kindOf(value) === 'Object') return value;
+  if (ArrayBuffer.isView(value) || JSON.stringify(value) === '{}') throw notJson(value, name);
+  return value;
+}
+
+function notJson(value: unknown, name: string): TypeError {
+  const place = name === '' ? '' : ` in ${JSON.stringify(name)}`;
+  return new TypeError(`Expected a body that JSON can represent, found ${kindOf(value)}${place}.`);
 }
 
 /** Such as `Promise`. The same for objects of other windows. */
