@@ -1,4 +1,4 @@
-import { body, clients, type JobQueue } from '../queue.ts';
+import { body, type JobQueue } from '../queue.ts';
 import type { RedisServer } from '../redis-server.ts';
 import { rival } from '../rivals.ts';
 import type { JobFlow } from './job-flow.ts';
@@ -37,7 +37,8 @@ export class BullQueue implements JobQueue {
     return this.#server.pid;
   }
 
-  async process(flow: JobFlow, batch: number): Promise<void> {
+  async process(flow: JobFlow): Promise<void> {
+    const { batch, clients } = flow.load;
     const { Queue, Worker } = rival('bullmq') as BullModule;
     const name = `bench-${++this.#runs}`;
     const options: Connection = { connection: { path: this.#server.path, maxRetriesPerRequest: null } };

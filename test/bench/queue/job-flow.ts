@@ -1,8 +1,13 @@
-/** Batches that publishers can be ahead of the workers. With fewer, workers would wait; with more, the rest after the end takes long. */
-const maxAhead = 8;
+export interface Load {
+  /** Jobs in one publish, and what a worker takes at a time. */
+  readonly batch: number;
+  /** Publishers, and as many workers. */
+  readonly clients: number;
+}
 
 /** One measurement: publishers continue until its time is up, then the workers finish what is left. */
 export class JobFlow {
+  readonly load: Load;
   /** Aborted when all jobs are finished. */
   readonly over: AbortSignal;
   readonly #over = new AbortController();
@@ -12,9 +17,11 @@ export class JobFlow {
   #finished = 0;
   #waiting: (() => void)[] = [];
 
-  constructor(durationMs: number, batch: number) {
+  constructor(durationMs: number, load: Load) {
+    this.load = load;
     this.over = this.#over.signal;
-    this.#maxOpen = maxAhead * batch;
+    // One batch for each publisher and worker. With fewer, workers would wait; with more, the rest after the end takes long.
+    this.#maxOpen = 2 * load.clients * load.batch;
     this.#endMs = performance.now() + durationMs;
   }
 

@@ -8,7 +8,7 @@ import { type Identity, IdentitySigner } from '@grapevine/shared/identity/identi
 import { NodeFamily, type NodeProcess } from '../../e2e/node-process.ts';
 import { freeBasePort } from '../../fixtures/free-base-port.ts';
 import { readIdentityKey } from '../../fixtures/key-files.ts';
-import { body, clients, type JobQueue } from '../queue.ts';
+import { body, type JobQueue } from '../queue.ts';
 import type { JobFlow } from './job-flow.ts';
 
 const waitMs = 20_000;
@@ -42,7 +42,8 @@ export class NodeQueue implements JobQueue {
     return this.#node.pid;
   }
 
-  async process(flow: JobFlow, batch: number): Promise<void> {
+  async process(flow: JobFlow): Promise<void> {
+    const { batch, clients } = flow.load;
     const messages = JSON.stringify({ messages: Array.from({ length: batch }, () => ({ topic: 'bench', body })) });
     const alone = this.#channel;
     const sendPublish = batch === 1 ? alone.publishes('bench') : alone;

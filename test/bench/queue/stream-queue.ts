@@ -1,4 +1,4 @@
-import { body, clients, type JobQueue } from '../queue.ts';
+import { body, type JobQueue } from '../queue.ts';
 import type { RedisClient, RedisServer } from '../redis-server.ts';
 import type { JobFlow } from './job-flow.ts';
 
@@ -17,7 +17,8 @@ export class StreamQueue implements JobQueue {
     return this.#server.pid;
   }
 
-  async process(flow: JobFlow, batch: number): Promise<void> {
+  async process(flow: JobFlow): Promise<void> {
+    const { batch, clients } = flow.load;
     const stream = `bench-${++this.#runs}`;
     await this.#server.client.sendCommand(['XGROUP', 'CREATE', stream, group, '$', 'MKSTREAM']);
     const publish = async (client: RedisClient): Promise<void> => {
