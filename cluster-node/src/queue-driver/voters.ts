@@ -35,7 +35,8 @@ export class Voters {
   readonly #capable = new Map<string, number>();
   /** The same for voters whose release has no work queues. */
   readonly #incapable = new Map<string, number>();
-  readonly #probedMs = new Map<string, number>();
+  /** When the process of a voter was last asked whether it votes. */
+  readonly #probed = new Map<string, { readonly bootEpoch: number; readonly atMs: number }>();
   /** Voters that are about to stop, with the start of their processes. */
   readonly #leaving = new Map<string, number>();
 
@@ -60,11 +61,7 @@ export class Voters {
     const running = this.others().filter(
       (voter) => voter.state === 'alive' && this.#leaving.get(voter.name) !== voter.bootEpoch,
     );
-    for (const voter of running) {
-      if (isCapable(voter) || nowMs < (this.#probedMs.get(voter.name) ?? 0) + probeMs) continue;
-      this.#probedMs.set(voter.name, nowMs);
-      this.#ask(voter, { requestId: 0, claims: [] });
-    }
+    for (const voter of running) if (!isCapable(voter)) this.#probe(voter, nowMs);
     const capable = running.filter(isCapable).map((voter) => voter.name);
     return [...(voters.includes(name) ? [name] : []), ...capable].sort();
   }
@@ -90,6 +87,14 @@ export class Voters {
     return names.length >= majorityOf(this.#parts.voters.length);
   }
 
+  #probe(voter: MemberDigest, nowMs: number): void {
+    const { name, bootEpoch } = voter;
+    const last = this.#probed.get(name);
+    if (last?.bootEpoch === bootEpoch && nowMs < last.atMs + probeMs) return;
+    this.#probed.set(name, { bootEpoch, atMs: nowMs });
+    this.#ask(voter, { requestId: 0, claims: [] });
+  }
+
   #ask(voter: MemberDigest, request: VoteRequest): void {
     this.#parts.ask(voter, request, timeoutMs).then(
       (response) => {
@@ -102,7 +107,7 @@ export class Voters {
       },
       // No response is no vote. The failure detector reports members that do not respond.
       () => {
-        this.#probedMs.delete(voter.name);
+        this.#probed.delete(voter.name);
       },
     );
   }

@@ -1,0 +1,41 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate as turn } from 'node:timers/promises';
+import { record } from '../core/member.fixture.ts';
+import { Voters } from './voters.ts';
+
+const vote = { requestId: 0, agreed: [], vector: new Map(), isRecovering: false };
+
+/** The voters as `node-1` sees them. The other one responds with `response`. */
+function votersWith(response) {
+  const other = { member: record(2), questions: 0 };
+  const voters = new Voters({
+    name: 'node-1',
+    voters: ['node-1', 'node-2'],
+    members: () => [record(1), other.member],
+    ask: async () => {
+      other.questions++;
+      return response;
+    },
+    onResponse: () => {},
+  });
+  const availableAt = async (nowMs) => {
+    voters.available(nowMs);
+    await turn();
+    return voters.available(nowMs);
+  };
+  return { other, availableAt };
+}
+
+test('voters are available immediately after the start of this node, and after their own', async () => {
+  const { other, availableAt } = votersWith(vote);
+  assert.deepEqual(await availableAt(500), ['node-1', 'node-2']);
+  other.member = record(2, { bootEpoch: 2_000 });
+  assert.deepEqual(await availableAt(700), ['node-1', 'node-2']);
+});
+
+test('a voter whose release has no work queues is asked only every ten seconds', async () => {
+  const { other, availableAt } = votersWith(undefined);
+  for (const nowMs of [500, 700, 10_400, 10_500, 10_700]) assert.deepEqual(await availableAt(nowMs), ['node-1']);
+  assert.equal(other.questions, 2);
+});
