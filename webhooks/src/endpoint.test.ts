@@ -90,6 +90,20 @@ test('the receiver verifies webhooks with either secret, and gets the message un
   assert.match(await registry.metrics(), /grapevine_webhook_attempts_total\{endpoint="test",outcome="delivered"\} 1/);
 });
 
+test('each run of a repeated message has its own id, because receivers ignore ids that they know', async () => {
+  const ids: unknown[] = [];
+  const { port } = await startReceiver(async (request, response) => {
+    new Webhook(secretOf(1)).verify(await buffer(request), headersOf(request));
+    ids.push(request.headers['webhook-id']);
+    response.writeHead(204).end();
+  });
+  const { queue } = startEndpoint(port, { concurrency: 1 });
+  const runs = ['2030-01-01T00:00:00.000Z', '2030-01-01T00:00:01.000Z'];
+  const [id] = runs.map((run) => queue.publish('"tick"', 'application/json', { 'grapevine-run-at': run }));
+  await until('both are settled', () => queue.settled.length === 2);
+  assert.deepEqual(ids, [`${id}-1893456000000`, `${id}-1893456001000`]);
+});
+
 test('failed webhooks are retried for days, and then become dead letters', async () => {
   const ids = new Set<unknown>();
   const { port } = await startReceiver((request, response) => {
@@ -214,6 +228,13 @@ test('an endpoint whose queue cannot be used reports why, and tries again', asyn
   queue.publish('"allowed"');
   await until('the message is settled', () => queue.settled.length === 1);
   assert.deepEqual([(await endpoint.report()).reason, await isFailing()], [undefined, false]);
+});
+
+test('an endpoint whose work queue does not respond says so', async () => {
+  const { endpoint, queue } = startEndpoint(await lastingPort());
+  queue.inspect = () => Promise.reject(new DOMException('aborted', 'TimeoutError'));
+  const { state, reason } = await endpoint.report();
+  assert.deepEqual([state, reason], ['failed', 'the work queue has not responded within 3 s']);
 });
 
 test('a stop waits for open requests', async () => {

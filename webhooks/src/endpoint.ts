@@ -2,6 +2,7 @@ import { GrapevineError, type GroupReport, type Job, type Queue, RetryLater } fr
 import type { Clock } from '@grapevine/shared/clock.ts';
 import { pause } from '@grapevine/shared/cluster-client/pause.ts';
 import type { EndpointConfig } from '@grapevine/shared/config/schema.ts';
+import { idOfRun } from '@grapevine/shared/contracts/queue-headers.ts';
 import type { Stoppable } from '@grapevine/shared/lifecycle.ts';
 import type { Random } from '@grapevine/shared/random.ts';
 import type { Logger } from 'pino';
@@ -49,7 +50,7 @@ const drainMs = 5_000;
 const stopMs = 7_000;
 /** Pause after an error of the work queue that retries cannot solve, such as a missing permission. */
 const problemPauseMs = 10_000;
-/** Longest wait for the state of the work queue, in milliseconds. Reports then do without it. */
+/** Longest wait for the state of the work queue, in milliseconds. */
 const inspectMs = 3_000;
 
 /** Sends the messages of some topics to a URL, until it is stopped. */
@@ -82,9 +83,14 @@ export class Endpoint implements Stoppable {
     const { name } = this;
     const server = new URL(this.#config.url).origin;
     const signal = AbortSignal.timeout(inspectMs);
-    const { paused, ...figures } = await this.#ports.queue.inspect({ signal }).catch(() => ({ paused: false }));
-    const reason = this.#reason === undefined ? {} : { reason: this.#reason };
-    return { name, server, ...(paused ? { state: 'paused' } : this.#state), ...reason, ...figures };
+    try {
+      const { paused, ...figures } = await this.#ports.queue.inspect({ signal });
+      const reason = this.#reason === undefined ? {} : { reason: this.#reason };
+      return { name, server, ...(paused ? { state: 'paused' } : this.#state), ...reason, ...figures };
+    } catch (error) {
+      const silence = `the work queue has not responded within ${inspectMs / 1_000} s`;
+      return { name, server, state: 'failed', reason: error instanceof GrapevineError ? reasonOf(error) : silence };
+    }
   }
 
   /** Lets open requests finish. Webhooks whose requests take too long are sent again later. */
@@ -115,7 +121,7 @@ export class Endpoint implements Stoppable {
         await this.#work();
       } catch (error) {
         if (signal.aborted) return;
-        const reason = error instanceof GrapevineError ? `${error.message} [${error.code}]` : String(error);
+        const reason = reasonOf(error);
         log.error({ reason }, 'cannot read the messages of this endpoint');
         this.#state = { state: 'failed' };
         this.#reason = reason;
@@ -156,12 +162,13 @@ export class Endpoint implements Stoppable {
     const { queue, receiver, clock, random, metrics, log } = this.#ports;
     const startMs = clock.monotonicMs();
     const { signal } = this.#cancelling;
-    const outcome = await receiver.send(job, clock.wallMs(), signal);
+    const id = idOfRun(job.id, job.headers);
+    const outcome = await receiver.send({ ...job, id }, clock.wallMs(), signal);
     const nowMs = clock.monotonicMs();
     const isCancelled = outcome.kind === 'failed' && signal.aborted;
     if (isCancelled) throw new RetryLater('the service stopped before the receiver responded', 0);
     metrics.record(this.name, outcome.kind, nowMs - startMs);
-    const delivery = { id: job.id, attempt: job.attempt };
+    const delivery = { id, attempt: job.attempt };
     if (outcome.kind === 'delivered') {
       this.#breaker.succeeded();
       this.#reason = undefined;
@@ -182,4 +189,8 @@ export class Endpoint implements Stoppable {
     log.warn({ ...delivery, reason, retryInMs: Math.round(delayMs) }, 'a webhook was not delivered');
     throw new RetryLater(reason, delayMs);
   }
+}
+
+function reasonOf(error: unknown): string {
+  return error instanceof GrapevineError ? `${error.message} [${error.code}]` : String(error);
 }

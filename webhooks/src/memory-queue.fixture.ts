@@ -32,7 +32,7 @@ export class MemoryQueue implements EndpointQueue {
     this.clock = clock;
   }
 
-  publish(text: string, contentType = 'application/json'): string {
+  publish(text: string, contentType = 'application/json', headers: Job['headers'] = {}): string {
     const id = createHash('sha256').update(text).digest('hex');
     const message = {
       id,
@@ -41,7 +41,7 @@ export class MemoryQueue implements EndpointQueue {
       body: text,
       text,
       contentType,
-      headers: {},
+      headers,
       key: undefined,
     };
     const job = {

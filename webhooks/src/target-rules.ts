@@ -48,6 +48,9 @@ export class TargetRules {
     const address = host.replace(/^\[|\]$/g, '');
     if (this.#allowed.contains(address)) return undefined;
     const isPrivate = isIP(address.split('%', 1)[0] ?? '') !== 0 && notPublic.contains(address);
-    return forbiddenTarget(host) ?? (isPrivate ? `${host} is not a public address` : undefined);
+    return (
+      forbiddenTarget(host) ??
+      (isPrivate ? `${host} is not a public address, and not in webhooks.allowedAddresses` : undefined)
+    );
   }
 }

@@ -42,6 +42,7 @@ describe('the headers for work queues', () => {
       [{ cron: '61 * * * *' }, /^grapevine-cron: Invalid value for minute: 61$/],
       [{ cron: 'daily' }, /^grapevine-cron: .*five.* are required$/],
       [{ cron: '0 0 31 2 *' }, /^grapevine-cron: this time never comes$/],
+      [{ cron: '2040-01-01T00:00:00' }, /^grapevine-cron: expected a cron expression such as 0 8 \* \* \*, found /],
       [{ timezone: 'Berlin' }, /^grapevine-timezone: expected a name such as Europe\/Berlin, found "Berlin"$/],
     ] as const;
     for (const [invalid, expected] of problems) {
@@ -51,9 +52,21 @@ describe('the headers for work queues', () => {
     }
   });
 
+  it('have no time zone without a cron expression, because it would not apply to other times', () => {
+    const headers = { 'grapevine-deliver-at': '2030-02-01', 'grapevine-timezone': 'Europe/Berlin' };
+    assert.equal(deliveryProblem(headers), 'grapevine-timezone: expected it only together with grapevine-cron');
+  });
+
   it('are rejected if they could mean different things, or nothing', () => {
     const invalid = {
-      'grapevine-deliver-at': ['tomorrow', '2030-01-02T08:00:00', '1893456000', ''],
+      'grapevine-deliver-at': [
+        'tomorrow',
+        '2030-01-02T08:00:00',
+        '1893456000',
+        '',
+        '2030-02-30T00:00:00Z',
+        '2030-04-31',
+      ],
       'grapevine-delay-ms': ['5m', '-1', '1.5', ''],
       'grapevine-priority': ['urgent', '1', 'constructor', '__proto__'],
     };

@@ -21,6 +21,8 @@ export const groupHeader = 'grapevine-group';
 export const timeHeaders: readonly string[] = [deliverAtHeader, delayHeader, cronHeader, timezoneHeader];
 /** Work queues add it to repeated jobs: the time of this run in ISO 8601. */
 export const runHeader = 'grapevine-run-at';
+/** The idempotency keys of dead letters that were published once more begin with this. */
+export const redriveKeyPrefix = 'redrive-';
 
 const priorities = new Map(Object.entries({ high: 0, normal: 1, low: 2 } as const));
 
@@ -35,7 +37,7 @@ type Headers = Readonly<Record<string, string>>;
 const readers = {
   [deliverAtHeader]: {
     read: (text: string): number | undefined => {
-      const atMs = zoned.test(text) ? Date.parse(text) : Number.NaN;
+      const atMs = zoned.test(text) && !isAfterEndOfMonth(text) ? Date.parse(text) : Number.NaN;
       return Number.isNaN(atMs) ? undefined : Math.max(0, atMs);
     },
     expects: 'a time in ISO 8601 with its zone, such as 2030-01-31T08:00:00Z',
@@ -50,6 +52,12 @@ const readers = {
   },
 } as const;
 
+/** `Date.parse` takes 30 February for a day in March. */
+function isAfterEndOfMonth(time: string): boolean {
+  const [date, day] = /^\d{4}-\d\d-(\d\d)/.exec(time) ?? [];
+  return date !== undefined && new Date(date).getUTCDate() !== Number(day);
+}
+
 /** The headers that say when and how urgently a message is delivered. */
 export const deliveryHeaders = [deliverAtHeader, delayHeader, priorityHeader] as const;
 
@@ -59,9 +67,22 @@ export function repetitionOf(headers: Headers): Repetition | undefined {
   return cron === undefined ? undefined : { cron, timezone: headers[timezoneHeader]?.trim() ?? 'UTC' };
 }
 
+/** Returns `id` for most jobs. All runs of a repeated message have the same id, so their time is added. */
+export function idOfRun(id: string, headers: Headers): string {
+  const runMs = Date.parse(headers[runHeader] ?? '');
+  return Number.isNaN(runMs) ? id : `${id}-${runMs}`;
+}
+
 function repetitionProblem(headers: Headers): string | undefined {
   const repetition = repetitionOf(headers);
-  if (repetition === undefined) return undefined;
+  if (repetition === undefined) {
+    const hasZone = headers[timezoneHeader] !== undefined;
+    return hasZone ? `${timezoneHeader}: expected it only together with ${cronHeader}` : undefined;
+  }
+  // The library would take it for a single date.
+  if (repetition.cron.includes(':')) {
+    return `${cronHeader}: ${expected('a cron expression such as 0 8 * * *').error({ input: repetition.cron })}`;
+  }
   try {
     if (Number.isFinite(nextRunMs(repetition, Date.now()))) return undefined;
     return `${cronHeader}: this time never comes`;
