@@ -54,3 +54,14 @@ test('empty objects, and values that say how JSON represents them, are accepted 
   const body = { a: {}, b: [], c: new Date(0), d: Buffer.of(1), e: { 0: 1 }, f: undefined, g: Object('x'), h: null };
   assert.equal(draftOf('orders', body, {}).body, JSON.stringify(body));
 });
+
+test('invalid times are refused with the name of their option', () => {
+  const options = [
+    [{ deliverAt: '2030-01-01T00:00:00Z' }, 'Expected a valid Date as deliverAt, found 2030-01-01T00:00:00Z (String).'],
+    [{ deliverAt: new Date(Number.NaN) }, 'Expected a valid Date as deliverAt, found Invalid Date (Date).'],
+    [{ delayMs: '5s' }, 'Expected a number of milliseconds as delayMs, found 5s (String).'],
+  ];
+  for (const [invalid, message] of options) {
+    assert.throws(() => draftOf('orders', 'x', invalid), { name: 'TypeError', message });
+  }
+});

@@ -51,6 +51,7 @@ const json = 'application/json';
 
 export function draftOf(topic: string, body: unknown, options: PublishOptions): Draft {
   const { deliverAt, delayMs, cron, timezone, priority, ...rest } = options;
+  requireTimes(options);
   const delivery = {
     ...(deliverAt === undefined ? {} : { 'grapevine-deliver-at': deliverAt.toISOString() }),
     ...(delayMs === undefined ? {} : { 'grapevine-delay-ms': String(Math.ceil(delayMs)) }),
@@ -62,6 +63,16 @@ export function draftOf(topic: string, body: unknown, options: PublishOptions): 
   const draft = { ...rest, ...headers, topic, idempotencyKey: options.idempotencyKey ?? randomKey() };
   if (typeof body === 'string') return { ...draft, body };
   return { contentType: json, ...draft, body: jsonOf(body) };
+}
+
+/** Programs without types often pass texts. */
+function requireTimes({ deliverAt, delayMs }: PublishOptions): void {
+  if (deliverAt !== undefined && (kindOf(deliverAt) !== 'Date' || Number.isNaN(deliverAt.getTime()))) {
+    throw new TypeError(`Expected a valid Date as deliverAt, found ${deliverAt} (${kindOf(deliverAt)}).`);
+  }
+  if (delayMs !== undefined && Number.isNaN(Number(delayMs))) {
+    throw new TypeError(`Expected a number of milliseconds as delayMs, found ${delayMs} (${kindOf(delayMs)}).`);
+  }
 }
 
 /** Throws `TypeError` if the text would lack content of `body`. */
