@@ -226,6 +226,25 @@ test('a queue shows why each message waits, and operators pause it and repeat de
   assert.deepEqual(screen.complaints, []);
 });
 
+test('the pages of queues say so when no node can deliver, however long the error takes', async () => {
+  await screen.go('#/queues/labels');
+  await screen.page.getByText('Delivered by').waitFor();
+  const pids = await Promise.all(['node-1', 'node-2'].map(async (name) => (await cluster.process(name)).pid));
+  for (const pid of pids) await pauseProcess(pid);
+  try {
+    const card = screen.page.getByRole('region', { name: 'labels' });
+    await card.getByRole('alert').waitFor();
+    assert.equal(await card.getByText('Delivered by').count(), 0, 'it does not show what was true before');
+    await screen.go('#/queues');
+    await screen.page.getByText('majority of the voters').waitFor();
+    await screen.picture('queues-without-majority');
+  } finally {
+    for (const pid of pids) process.kill(pid, 'SIGCONT');
+  }
+  await screen.page.locator('tr', { hasText: 'labels' }).getByText('paused').waitFor();
+  await screen.page.getByText('majority of the voters').waitFor({ state: 'detached' });
+});
+
 test('a hanging node is named, and the verdict is green again when it recovers', async () => {
   await screen.go('#/');
   await screen.untilVerdict('equal', 'All replicas agree');

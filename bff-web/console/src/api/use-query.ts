@@ -7,6 +7,8 @@ export interface Asked<Data> {
   /** The last response; kept while a new request is running. */
   readonly data: Data | undefined;
   readonly problem: ApiError | undefined;
+  /** Whether a request is running. */
+  readonly isAsking: boolean;
   readonly again: () => void;
 }
 
@@ -16,18 +18,21 @@ export function useQuery<Data>(
   document: string,
   variables: Readonly<Record<string, unknown>> = {},
 ): Asked<Data> {
-  const [answer, setAnswer] = useState<{ key: string; data?: Data; problem?: ApiError }>({ key: '' });
+  const [answer, setAnswer] = useState<{ key: string; round: number; data?: Data; problem?: ApiError }>({
+    key: '',
+    round: 0,
+  });
   const [round, setRound] = useState(0);
   const key = JSON.stringify(variables);
   useEffect(() => {
     let wanted = true;
     ask(schema, document, JSON.parse(key))
-      .then((data) => wanted && setAnswer({ key, data }))
+      .then((data) => wanted && setAnswer({ key, round, data }))
       .catch((error: unknown) => {
         if (!wanted) return;
         const problem = error instanceof ApiError ? error : new ApiError(String(error), '');
         if (problem.refused) signOut(problem.message);
-        else setAnswer({ key, problem });
+        else setAnswer({ key, round, problem });
       });
     return () => {
       wanted = false;
@@ -35,5 +40,5 @@ export function useQuery<Data>(
   }, [document, key, round]);
   const again = useCallback(() => setRound((before) => before + 1), []);
   const current = answer.key === key ? answer : undefined;
-  return { data: current?.data, problem: current?.problem, again };
+  return { data: current?.data, problem: current?.problem, isAsking: current?.round !== round, again };
 }

@@ -26,7 +26,7 @@ export function QueuePage({ name }: { readonly name: string }) {
   const { data, problem, again } = usePolledQuery(groupStateSchema, groupStateQuery, { group: name, after });
   // While the next page is loading, the state of the group stays.
   const [known, setKnown] = useState<QueueGroup | undefined>();
-  const group = data?.unsettledMessages.group ?? known;
+  const group = problem === undefined ? (data?.unsettledMessages.group ?? known) : undefined;
   if (group !== known) setKnown(group);
   return (
     <>

@@ -16,7 +16,13 @@ export function QueuesPage() {
       <Problem problem={problem} />
       {data === undefined && problem === undefined && <p class="note">Loading…</p>}
       {data !== undefined && groups.length === 0 && (
-        <p class="note">There are no groups yet. One appears here when its first worker starts.</p>
+        <p class="note">There are no groups yet. One appears here when it is defined or has processed a job.</p>
+      )}
+      {groups.some(({ owner }) => owner === null) && (
+        <p class="problem" role="alert">
+          No node delivers some groups. After a node has died, this takes seconds; if it lasts, no majority of the
+          voters runs.
+        </p>
       )}
       {groups.length > 0 && <DataTable caption="Groups" columns={columns} rows={groups} keyOf={({ name }) => name} />}
       {data?.queueGroups.pageInfo.hasNextPage === true && (
@@ -54,5 +60,5 @@ const columns: readonly Column<QueueGroup>[] = [
 
 export function GroupState({ group: { paused, owner } }: { readonly group: QueueGroup }) {
   if (paused) return <Badge tone="unreachable" words="paused" />;
-  return owner === null ? <Badge tone="waiting" words="idle" /> : <Badge tone="equal" words="active" />;
+  return owner === null ? <Badge tone="forked" words="not delivered" /> : <Badge tone="equal" words="active" />;
 }

@@ -70,8 +70,8 @@ export function DeadLetters({ group, total, onChange }: DeadLettersProps) {
           onClose={close}
         >
           <p>
-            They are published to their topics once more, with you as the author. Other groups and subscribers of these
-            topics get them too.
+            They are published to their topics once more, with you as the author. Subscriptions show them again, but
+            other groups skip them.
           </p>
         </ConfirmDialog>
       )}

@@ -30,6 +30,9 @@ const reportSchema = groupSchema.extend({
   next: z.string().nullable(),
 });
 
+const noOwnerNote =
+  'No node delivers some groups. After a node has died, this takes seconds; if it lasts, no majority of the voters runs: see `grapevine status`.';
+
 export function addList(queue: Command, context: Context): void {
   const command = queue
     .command('list')
@@ -52,6 +55,7 @@ Example:
     });
     const heading = ['group', 'unsettled', 'oldest', 'retrying', 'dead letters', 'delivered by'];
     context.stdout.write(`${table([heading, ...rows], context.stdout.columns)}\n`);
+    if (groups.some(({ owner }) => owner === null)) context.stdout.write(`\n${noOwnerNote}\n`);
   });
 }
 

@@ -79,6 +79,11 @@ test('repeats messages since a time', async () => {
   assert.match(wrong.stderr, /2h for two hours ago/);
 });
 
+test('says why no node delivers a group', async () => {
+  const { stdout } = await queue(['list'], { items: [{ ...group, owner: null }], next: null });
+  assert.match(stdout, /no node\n\nNo node delivers some groups\. .+ majority of the voters/s);
+});
+
 test('names the groups that exist if a name is misspelt, and changes nothing', async () => {
   for (const args of [['pause'], ['resume'], ['replay', '--from', '2h']]) {
     const { code, stderr, requests } = await queue([...args, 'invioces'], listed);
