@@ -4,7 +4,7 @@ import type { ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { type ExecutionResult, GraphQLError } from 'graphql';
 import type { ResultType } from './accepted-types.ts';
-import { presentResult } from './graphql-errors.ts';
+import { presentErrors, presentResult } from './graphql-errors.ts';
 
 const report = (_code: ErrorCode, cause?: unknown): void => assert.equal(cause, undefined);
 
@@ -70,4 +70,11 @@ test('messages that quote the request have a limited length', () => {
     errors?.map(({ message }) => message.length),
     [1_001, 1_001],
   );
+});
+
+test('a client that has disconnected is no error of the server', () => {
+  const error = new GraphQLError('aborted', { path: ['topics'], originalError: AbortSignal.abort().reason });
+  const reported: unknown[] = [];
+  presentErrors({ data: null, errors: [error] }, (code) => reported.push(code));
+  assert.deepEqual(reported, []);
 });

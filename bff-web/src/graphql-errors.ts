@@ -74,7 +74,8 @@ function presentError(error: GraphQLError, report: ReportError): GraphQLError {
     return graphQLErrorOf(cause, error);
   }
   if (code === 'INTERNAL') {
-    report(code, cause ?? error);
+    // The client has disconnected, and reads no response.
+    if (cause?.name !== 'AbortError') report(code, cause ?? error);
     return graphQLErrorOf(toGrapevineError(cause ?? error), error);
   }
   report(code);
