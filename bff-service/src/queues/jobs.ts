@@ -7,6 +7,7 @@ import {
   type SettleResponse,
   settleRequestSchema,
 } from '@grapevine/shared/contracts/queue-api.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { parseInput } from '@grapevine/shared/http/parse.ts';
 import { type JobSchema, Outcome, type Settlement, SettlementResult } from '../generated/grapevine/v1/queues_pb.ts';
 import { messageView } from '../messages/message-view.ts';
@@ -27,7 +28,7 @@ export function jobView({
   return { ...view, message: messageView(message) };
 }
 
-/** Throws `INVALID_ARGUMENT` if there are none or too many, or if a receipt or delay is not valid. */
+/** Throws `INVALID_ARGUMENT` if there are none or too many, or if a receipt, outcome or delay is not valid. */
 export function settlementsOf(settlements: readonly Settlement[]): SettleRequestInput['settlements'] {
   return parseInput(settleRequestSchema, { settlements: settlements.map(settlementOf) }, 'request').settlements;
 }
@@ -46,5 +47,7 @@ function settlementOf({
   const reason = text.slice(0, limits.failureReason).toWellFormed();
   if (outcome === Outcome.REJECT) return { outcome: 'reject', receipt, reason };
   if (outcome === Outcome.RETRY) return { outcome: 'retry', receipt, reason, delayMs };
-  return { outcome: outcome === Outcome.RELEASE ? 'release' : 'done', receipt };
+  if (outcome === Outcome.RELEASE) return { outcome: 'release', receipt };
+  if (outcome === Outcome.DONE || outcome === Outcome.UNSPECIFIED) return { outcome: 'done', receipt };
+  throw new GrapevineError('INVALID_ARGUMENT', `outcome: found ${outcome}, expected a value of Outcome.`);
 }

@@ -66,3 +66,12 @@ test('a long reason is shortened, and does not prevent other settlements', async
     [`${'x'.repeat(199)}\uFFFD`],
   );
 });
+
+test('an unknown outcome is rejected, instead of settling the job as done', async () => {
+  await service.messages().publish({ message: { topic: 'odd', body: 'x' } });
+  const queues = createClient(Queues, service.transport('gRPC'));
+  const { jobs } = await queues.lease({ group: 'odd' });
+  const settlements = jobs.map(({ receipt }) => ({ receipt, outcome: 9 }));
+  await assert.rejects(queues.settle({ group: 'odd', settlements }), /outcome: found 9, expected/);
+  assert.equal((await queues.inspect({ group: 'odd' })).depth, 1n);
+});
