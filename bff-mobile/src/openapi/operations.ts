@@ -449,7 +449,7 @@ export const operations: readonly OperationDescription[] = [
     tag: 'queues',
     summary: 'List groups',
     description:
-      'The groups that the caller may use, in byte order of their names. A group exists as soon as it is defined or a worker has used it.',
+      'The groups that the caller may use, in byte order of their names. A group exists as soon as it is defined or has processed a job.',
     scope: 'queues:work',
     parameters: [ifNoneMatch],
     query: queuesQuerySchema,

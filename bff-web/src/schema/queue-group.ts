@@ -68,7 +68,7 @@ const countingCost = 10;
 builder.queryFields((t) => ({
   queueGroups: t.field({
     type: QueueGroupPageType,
-    description: 'The groups that the caller may use. A group exists as soon as it is defined or a worker has used it.',
+    description: 'The groups that the caller may use. A group exists as soon as it is defined or has processed a job.',
     args: { first: t.arg.int(), after: t.arg.string() },
     extensions: { ...queueRules, cost: countingCost },
     resolve: async (_root, args, { cluster, caller }) =>

@@ -1,4 +1,9 @@
-import { deadLetterHeaders, deadLetterTopic, timeHeaders } from '@grapevine/shared/contracts/queue-headers.ts';
+import {
+  deadLetterHeaders,
+  deadLetterTopic,
+  runHeader,
+  timeHeaders,
+} from '@grapevine/shared/contracts/queue-headers.ts';
 import { entryLimits } from '@grapevine/shared/log/entry.ts';
 import type { EntryDraft } from '../core/writer.ts';
 import type { DeadLetter } from '../queues/events.ts';
@@ -8,7 +13,10 @@ import type { CompleteEntry } from '../views/stored-entry.ts';
  * Returns the copy of a message for the dead-letter topic of its group. If the message has so many headers that those about the failure
  * would exceed the limit, its last ones are left out; the copy names the original.
  */
-export function deadLetterDraft({ group, reason, attempts }: DeadLetter, { id, entry }: CompleteEntry): EntryDraft {
+export function deadLetterDraft(
+  { group, reason, attempts, runMs }: DeadLetter,
+  { id, entry }: CompleteEntry,
+): EntryDraft {
   const { author, contentType, key, body, topic } = entry;
   const names = deadLetterHeaders;
   const about = {
@@ -17,6 +25,7 @@ export function deadLetterDraft({ group, reason, attempts }: DeadLetter, { id, e
     [names.topic]: topic,
     [names.reason]: reason,
     [names.attempts]: String(attempts),
+    ...(runMs === undefined ? {} : { [runHeader]: new Date(runMs).toISOString() }),
   };
   const own = Object.entries(entry.headers).filter(
     ([name]) => !Object.hasOwn(about, name) && !timeHeaders.includes(name),

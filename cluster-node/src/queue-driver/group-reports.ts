@@ -36,13 +36,16 @@ export class GroupReports {
     this.#parts = parts;
   }
 
-  /** Returns the groups whose names follow `after`, without removed ones. Those of dead letters are part of the groups that they belong to. */
+  /**
+   * Returns the groups in the log whose names follow `after`, without removed ones. Those of dead letters are part of the groups that they belong
+   * to. Only its owner knows a group that has nothing but workers, and the list must be the same at every node.
+   */
   async list({ limit, after = '' }: ListPart, isVisible: GroupFilter): Promise<GroupList> {
     const all = this.#parts.driver.queues.groups();
     const deadLetters = new Set(all.map(deadLetterTopic));
     const isListed = (name: string): boolean => {
-      const { rules, isRemoved } = this.#stateOf(name);
-      return name > after && !isRemoved && !deadLetters.has(name) && isVisible(name, rules.topics);
+      const { rules, isEmpty, isRemoved } = this.#stateOf(name);
+      return name > after && !isEmpty && !isRemoved && !deadLetters.has(name) && isVisible(name, rules.topics);
     };
     const names = all.filter(isListed);
     const groups: GroupSummary[] = [];

@@ -44,7 +44,7 @@ export function observeQueues(
   );
   backlog(
     'grapevine_queue_oldest_ready_seconds',
-    'How long a message of these groups has been waiting for a worker, at most. Paused groups do not count, and old messages of a new or replayed one only from their turn on.',
+    'How long a message of these groups has been waiting for a worker, at most. Paused groups do not count, and old messages of one that is new, replayed or has changed its node only from their turn on.',
     ({ oldestReadyMs }) => oldestReadyMs / 1_000,
   );
 }

@@ -11,7 +11,7 @@ import type {
   SettleRequest,
   SettleResponse,
 } from '@grapevine/shared/contracts/queue-api.ts';
-import { runHeader } from '@grapevine/shared/contracts/queue-headers.ts';
+import { deadLetterTopic, runHeader } from '@grapevine/shared/contracts/queue-headers.ts';
 import { definedOnly } from '@grapevine/shared/defined-only.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { isArchiveFailure } from '../archive/archive-failure.ts';
@@ -24,13 +24,13 @@ import { DataDamage } from '../store/damage.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import { messageJson } from '../views/message-json.ts';
 import { type CompleteEntry, isComplete, type StoredEntry } from '../views/stored-entry.ts';
-import { isNewestOfKey } from '../views/topic-state.ts';
 import type { Views } from '../views/views.ts';
 import { GroupReports } from './group-reports.ts';
 import type { QueueDriver, QueueNode, QueueRequest, QueueResponse } from './queue-driver.ts';
 import type { GroupFilter, LeaseWait, QueueService } from './queue-service.ts';
 import { fencingToken, parseReceipt, receiptText } from './receipts.ts';
 import type { RecentMessages } from './recent-messages.ts';
+import { isReplaced } from './replaced-repetition.ts';
 import { SettlementBatches } from './settlement-batches.ts';
 import type { VoteQuestion } from './voters.ts';
 
@@ -121,6 +121,10 @@ export class WorkerRequests implements QueueService {
   }
 
   async define(group: string, { topics, skipBeforeMs, ...rules }: GroupSettings): Promise<void> {
+    const dead = deadLetterTopic(group);
+    if (topics?.includes(dead) === true) {
+      throw new GrapevineError('INVALID_ARGUMENT', `topics: a group cannot read its own dead letters, ${dead}.`);
+    }
     const given = topics === undefined ? rules : { ...rules, topics: [...new Set(topics)].sort() };
     // Settings that were left out would replace others.
     await this.#confirmed({ type: 'define', group, rules: definedOnly(given), skipBeforeMs });
@@ -210,7 +214,10 @@ export class WorkerRequests implements QueueService {
       case 'too-many':
         return new GrapevineError('OVERLOADED', `Too many workers are waiting for jobs of ${group}.`, retry);
       case 'different-topics':
-        return new GrapevineError('GROUP_IN_USE', `The group ${group} reads other topics, or in another order.`);
+        return new GrapevineError(
+          'GROUP_IN_USE',
+          `The group ${group} has workers or has processed jobs, with other topics or another order.`,
+        );
       case 'no-group':
         return new GrapevineError('NO_GROUP', `There is no group ${group}.`);
       case 'store-failed':
@@ -233,7 +240,9 @@ export class WorkerRequests implements QueueService {
   /** Returns undefined for a message that cannot be delivered: it was erased since, or has to be repaired first. */
   #jobOf(group: string, delivery: Delivery, stored: Found<CompleteEntry>): Job | undefined {
     const { token, attempt, runMs, leaseMs } = delivery;
-    const isGone = stored === undefined || (stored !== 'damaged' && runMs !== undefined && this.#isReplaced(stored));
+    const isGone =
+      stored === undefined ||
+      (stored !== 'damaged' && runMs !== undefined && isReplaced(this.#parts, group, stored.entry));
     if (isGone || stored === 'damaged') {
       const outcome: Outcome = isGone ? { kind: 'gone' } : { kind: 'retry', reason: 'damaged', delayMs };
       void this.#parts.driver.request({ type: 'settle', group, settlements: [{ receipt: delivery, outcome }] });
@@ -247,11 +256,6 @@ export class WorkerRequests implements QueueService {
     const { idempotencyKey } = stored.entry;
     const job = { message, receipt: receiptText(delivery), fencingToken: fencingToken(token), attempt, leaseMs };
     return idempotencyKey === undefined ? job : { ...job, idempotencyKey };
-  }
-
-  /** Whether there is a newer message with the key of a repeated one. This is how clients change or end a repetition. */
-  #isReplaced({ entry }: StoredEntry): boolean {
-    return entry.key !== undefined && !isNewestOfKey(this.#parts.store, entry);
   }
 
   async #read(group: string, places: readonly Place[]): Promise<readonly Found<CompleteEntry>[]> {

@@ -52,7 +52,8 @@ export function decide(
     const { origin, seq } = message.position;
     if (isFinal || attempts >= rules.maxAttempts) {
       end(message);
-      deadLetters.push({ group, origin, seq, reason, attempts });
+      const letter = { group, origin, seq, reason, attempts };
+      deadLetters.push(message.position.repetition === undefined ? letter : { ...letter, runMs: message.runMs });
     } else {
       const waitMs = Math.min(maxRetryDelayMs, delayMs);
       const retryAtMs = Math.ceil(now.wallMs + waitMs);

@@ -43,6 +43,8 @@ export interface DeadLetter extends Place {
   readonly reason: string;
   /** Failed attempts. */
   readonly attempts: number;
+  /** The time of the run that failed; undefined if the message is not repeated. */
+  readonly runMs?: number;
 }
 
 /** The inputs of the queues of a node. */

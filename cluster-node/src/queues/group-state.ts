@@ -78,6 +78,11 @@ export class GroupState {
     return this.#records === 0;
   }
 
+  /** Whether the log says something about its messages, which depends on its topics and their order. */
+  get hasProgress(): boolean {
+    return this.#settled.ranges().length + this.#failures.size + this.#holds.size > 0;
+  }
+
   /** Records since the last checkpoint. */
   get newRecords(): number {
     return this.#records - this.#summarized;

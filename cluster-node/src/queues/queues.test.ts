@@ -352,6 +352,35 @@ describe('a work queue', () => {
     assert.equal(settled.length, 39);
   });
 
+  it('changes topics and order until the first message is delivered', () => {
+    const node = new SingleNode();
+    assert.equal(node.define({ topics: ['jbos'] }), 'defined');
+    assert.equal(node.define({ topics: ['jobs'], isOrdered: true }), 'defined');
+    node.publish({ key: 'a' }, { key: 'a' });
+    const [first, ...others] = node.lease(2);
+    assert.deepEqual(others, []);
+    assert.equal(node.define({ isOrdered: false }), 'refused', 'a worker has a message');
+    node.settle(first, { kind: 'retry', reason: 'busy' });
+    assert.equal(node.define({ isOrdered: false }), 'refused', 'a message has failed');
+  });
+
+  it('does not keep later messages of a key waiting for the next run of a repeated one', () => {
+    const node = new SingleNode();
+    node.define({ isOrdered: true });
+    const repeated = () => {
+      const repetition = { cron: '0 * * * *', timezone: 'UTC' };
+      return { key: 'a', repetition, deliverAtMs: node.disk.nextRunMs(repetition, node.now.wallMs) };
+    };
+    const [later, sooner] = [repeated(), repeated()];
+    later.deliverAtMs += 3_600_000;
+    node.publish(later, sooner, { key: 'a' });
+    const [plain] = node.lease();
+    assert.ok(plain !== undefined && plain.runMs === undefined);
+    node.settle(plain);
+    node.sleep(sooner.deliverAtMs - node.now.wallMs);
+    assert.equal(node.lease()[0]?.seq, plain.seq - 1);
+  });
+
   it('repeats a job at its times, each time until it is settled', () => {
     const node = new SingleNode();
     const repetition = { cron: '0 * * * *', timezone: 'UTC' };
@@ -502,9 +531,11 @@ describe('an ordered work queue', () => {
     assert.deepEqual(seqs(node.lease(10, 'billing')), [first.seq + 2]);
   });
 
-  it('cannot change its topics once it exists', () => {
+  it('cannot change its topics once it has settled a message', () => {
     const node = new SingleNode();
     assert.equal(define(node, ['orders', 'refunds']), 'defined');
+    node.publish({ topic: 'orders' });
+    assert.equal(node.settle(node.lease(1, 'billing')[0], { kind: 'done' }, 'billing'), 'settled');
     assert.equal(define(node, ['refunds', 'orders']), 'defined');
     assert.equal(define(node, ['orders']), 'refused');
   });

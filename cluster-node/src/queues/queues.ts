@@ -279,7 +279,7 @@ export class Queues {
       const isNew = state.isEmpty || isRemoved;
       const rules = { ...(isRemoved ? state.usualRules : state.rules), ...changes };
       const isChange = !isSameReading(state.rules, rules);
-      if (isChange && !(isNew && queue.isIdle)) {
+      if (isChange && (!queue.isIdle || (state.hasProgress && !isRemoved))) {
         this.#refuse(ticket, 'different-topics');
         return;
       }

@@ -140,7 +140,7 @@ export class Schedule {
     if (this.#lines === undefined || key === undefined) return undefined;
     const known = this.#lines.get(key);
     if (known !== undefined) return known;
-    const line: Line = { waiting: new Heap(isEarlier), current: new Set(), heldUntilMs: 0 };
+    const line: Line = { waiting: new Heap(isAheadInLine), current: new Set(), heldUntilMs: 0 };
     this.#lines.set(key, line);
     return line;
   }
@@ -148,6 +148,16 @@ export class Schedule {
 
 function isMoreUrgent(a: Message, b: Message): boolean {
   return a.position.priority === b.position.priority ? isEarlier(a, b) : a.position.priority < b.position.priority;
+}
+
+/** Repeated messages come last, by their next runs. They are never settled, so others would wait for them forever. */
+function isAheadInLine(a: Message, b: Message): boolean {
+  const order = turnOf(a) - turnOf(b);
+  return order === 0 ? isEarlier(a, b) : order < 0;
+}
+
+function turnOf({ position, runMs }: Message): number {
+  return position.repetition === undefined ? 0 : runMs;
 }
 
 /** Messages with the same key are delivered one at a time, in order. */

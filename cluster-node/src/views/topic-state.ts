@@ -116,6 +116,13 @@ export function isNewestOfKey(reader: KeyValueReader, entry: LocalEntry): boolea
   return newest !== undefined && compareMessages(newest, entry) === 0;
 }
 
+/** The visible messages of a key, newest first. */
+export function* walkKey(reader: KeyValueReader, key: KeyOfTopic): Generator<KeyedMessage> {
+  const newest = readNewest(reader, key);
+  if (newest !== undefined) yield newest;
+  for (const record of reader.range('meta', { ...olderOf(key), reverse: true })) yield decodePlaced(...record);
+}
+
 export interface StateWalk {
   readonly forward: boolean;
   /** Exclusive. */

@@ -1,7 +1,7 @@
 import { limits } from '../contracts/limits.ts';
 import type { DraftInput, Message } from '../contracts/node-api.ts';
 import type { Job, ListPart, SettleRequestInput } from '../contracts/queue-api.ts';
-import { deadLetterHeaders, deadLetterTopic, groupHeader } from '../contracts/queue-headers.ts';
+import { deadLetterHeaders, deadLetterTopic, groupHeader, redriveKeyPrefix } from '../contracts/queue-headers.ts';
 import type { ErrorCode } from '../errors/catalogue.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
 import { requireScope } from '../identity/identity.ts';
@@ -126,7 +126,7 @@ function draftOf(group: string, { id, body, contentType, key, headers }: Message
     // Other groups that read the topic have processed the original.
     headers: { ...Object.fromEntries(own), [groupHeader]: group },
     ...(key === null ? {} : { key }),
-    idempotencyKey: `redrive-${id}`,
+    idempotencyKey: redriveKeyPrefix + id,
   };
 }
 

@@ -260,7 +260,7 @@ export const catalogue = {
     status: 503,
     title: 'This part of the cluster cannot deliver jobs',
     remedy:
-      'Retry later: the part with the majority of `node.queues.voters` delivers meanwhile, and publishing works everywhere.',
+      'Retry later: the part with the majority of `node.queues.voters` delivers meanwhile, and publishing works everywhere. A change of a group may still take effect.',
     retryable: true,
   },
   INTERNAL_AUTH_FAILED: {

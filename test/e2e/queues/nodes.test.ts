@@ -5,6 +5,7 @@ import { after, before, describe, it } from 'node:test';
 import { systemClock } from '@grapevine/shared/clock.ts';
 import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
 import { ClusterClient } from '@grapevine/shared/cluster-client/cluster-client.ts';
+import { redrive } from '@grapevine/shared/cluster-client/dead-letters.ts';
 import type { Job } from '@grapevine/shared/contracts/queue-api.ts';
 import { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
 import { type GrantedScope, scopes } from '@grapevine/shared/identity/scopes.ts';
@@ -190,6 +191,68 @@ describe('work queues', () => {
     await assert.rejects(queues.remove(caller, 'typo'), { code: 'NO_GROUP' });
     await queues.define(caller, 'old', {});
     assert.deepEqual(bodiesOf(await lease('old')), ['a', 'b']);
+  });
+
+  for (const isOrdered of [false, true]) {
+    it(`repeat a job until the next message with its key, not the copy of a failed run (ordered: ${isOrdered})`, async () => {
+      const { client } = cluster;
+      const topic = `reports-${isOrdered}`;
+      await client.queues.define(caller, topic, { isOrdered });
+      const headers = { 'grapevine-cron': '* * * * * *' };
+      await client.publish(caller, { messages: [{ topic, key: 'daily', body: 'report', headers }] });
+      const runOf = (job: Job) => job.message.headers['grapevine-run-at'];
+      const [failed] = await lease(topic);
+      assert.ok(failed !== undefined);
+      await settle(topic, [failed], { outcome: 'reject', reason: 'no paper' });
+      await until('it is published again', async () => (await redrive(client, caller, topic)).redriven === 1);
+
+      /** Settles jobs until one is as expected. */
+      const workUntil = async (isExpected: (job: Job) => boolean) => {
+        await until('the expected job is delivered', async () => {
+          const jobs = await lease(topic, 10, 1_000);
+          if (jobs.length > 0) await settle(topic, jobs);
+          return jobs.some(isExpected);
+        });
+      };
+      await workUntil((job) => job.message.id !== failed.message.id && runOf(job) === runOf(failed));
+      await workUntil((job) => job.message.id === failed.message.id);
+      await client.publish(caller, { messages: [{ topic, key: 'daily', body: '' }] });
+      await workUntil(({ message }) => message.body === '');
+      await until('it has ended', async () => {
+        await lease(topic, 1, 100);
+        return (await client.queues.inspect(caller, topic, { limit: 1 })).depth === 0;
+      });
+    });
+  }
+
+  it('keep the repeated jobs of two groups apart, although they have one topic and key', async () => {
+    const { client } = cluster;
+    const groups = ['mail-digest', 'push-digest'];
+    for (const group of groups) await client.queues.define(caller, group, { topics: ['digests'] });
+    const messages = groups.map((group) => {
+      const headers = { 'grapevine-cron': '* * * * * *', 'grapevine-group': group };
+      return { topic: 'digests', key: 'ada', body: group, headers };
+    });
+    await client.publish(caller, { messages });
+    for (const group of groups) assert.deepEqual(bodiesOf(await lease(group)), [group]);
+  });
+
+  it('are listed alike by all nodes, also while only the owner knows of a worker', async () => {
+    await publish('drafts', 'x');
+    const jobs = await lease('drafts');
+    const lists = () =>
+      Promise.all(cluster.nodes.map(async () => (await cluster.client.queues.list(caller, { limit: 100 })).groups));
+    const isListed = async () => (await lists()).map((groups) => groups.some(({ group }) => group === 'drafts'));
+    for (let i = 0; i < 10; i++) assert.deepEqual(await isListed(), [false, false, false]);
+    await settle('drafts', jobs);
+    await until('it is listed', async () => (await isListed()).every(Boolean));
+  });
+
+  it('cannot read their own dead letters, which would fail again without end', async () => {
+    await assert.rejects(cluster.client.queues.define(caller, 'loop', { topics: ['loop', 'loop.dead'] }), {
+      code: 'INVALID_ARGUMENT',
+      message: 'topics: a group cannot read its own dead letters, loop.dead.',
+    });
   });
 
   it('are closed to callers without the permissions', async () => {
