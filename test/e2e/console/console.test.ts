@@ -236,13 +236,13 @@ test('the pages of queues say so when no node can deliver, however long the erro
     await card.getByRole('alert').waitFor();
     assert.equal(await card.getByText('Delivered by').count(), 0, 'it does not show what was true before');
     await screen.go('#/queues');
-    await screen.page.getByText('majority of the voters').waitFor();
+    await screen.page.getByText('too few voters run').waitFor();
     await screen.picture('queues-without-majority');
   } finally {
     for (const pid of pids) process.kill(pid, 'SIGCONT');
   }
   await screen.page.locator('tr', { hasText: 'labels' }).getByText('paused').waitFor();
-  await screen.page.getByText('majority of the voters').waitFor({ state: 'detached' });
+  await screen.page.getByText('too few voters run').waitFor({ state: 'detached' });
 });
 
 test('a hanging node is named, and the verdict is green again when it recovers', async () => {

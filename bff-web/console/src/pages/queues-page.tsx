@@ -20,8 +20,8 @@ export function QueuesPage() {
       )}
       {groups.some(({ owner }) => owner === null) && (
         <p class="problem" role="alert">
-          No node delivers some groups. After a node has died, this takes seconds; if it lasts, no majority of the
-          voters runs.
+          Some groups have no node that delivers their jobs. After a crash, another node takes over within seconds,
+          unless too few voters run.
         </p>
       )}
       {groups.length > 0 && <DataTable caption="Groups" columns={columns} rows={groups} keyOf={({ name }) => name} />}

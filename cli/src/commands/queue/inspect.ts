@@ -31,7 +31,7 @@ const reportSchema = groupSchema.extend({
 });
 
 const noOwnerNote =
-  'No node delivers some groups. After a node has died, this takes seconds; if it lasts, no majority of the voters runs: see `grapevine status`.';
+  'Some groups have no node that delivers their jobs. After a crash, another node takes over within seconds, unless too few voters run: see `grapevine status`.';
 
 export function addList(queue: Command, context: Context): void {
   const command = queue

@@ -81,7 +81,7 @@ test('repeats messages since a time', async () => {
 
 test('says why no node delivers a group', async () => {
   const { stdout } = await queue(['list'], { items: [{ ...group, owner: null }], next: null });
-  assert.match(stdout, /no node\n\nNo node delivers some groups\. .+ majority of the voters/s);
+  assert.match(stdout, /no node\n\nSome groups have no node .+ too few voters run/s);
 });
 
 test('names the groups that exist if a name is misspelt, and changes nothing', async () => {
