@@ -1,5 +1,5 @@
 import type { Job } from '@grapevine/client/connect.ts';
-import { groupHeader, runHeader, timeHeaders } from '@grapevine/shared/contracts/queue-headers.ts';
+import { groupHeader, jobKeyHeader, runHeader, timeHeaders } from '@grapevine/shared/contracts/queue-headers.ts';
 import { encodingHeader } from './message-body.ts';
 import { pathHeader } from './path.ts';
 
@@ -23,7 +23,14 @@ interface Others {
 
 const reserved: ReadonlySet<string> = new Set([...Object.values(names), pathHeader]);
 /** They say when and to whom queues deliver the message itself, or are replaced. */
-const dropped: ReadonlySet<string> = new Set([...timeHeaders, groupHeader, runHeader, encodingHeader, pathHeader]);
+const dropped: ReadonlySet<string> = new Set([
+  ...timeHeaders,
+  groupHeader,
+  jobKeyHeader,
+  runHeader,
+  encodingHeader,
+  pathHeader,
+]);
 /** Line ends would begin another header, and systems remove spaces around values. */
 const isPlain = (value: string): boolean => value !== '' && value === value.trim() && !/[\r\n\0]/.test(value);
 

@@ -46,7 +46,7 @@ test('a group is listed with its settings and what it has to do', async () => {
   assert.deepEqual([(second['unsettled'] as unknown[]).length, second['next']], [1, null]);
 });
 
-test('dead letters return to their topics as they were', async () => {
+test('dead letters return to their topics as they were, with the key only for their job', async () => {
   await mobile.publish('refunds', 'pay', { key: 'k', headers: { colour: 'red' } });
   await reject('refunds', 'no such order');
   const { items } = await json('/queues/refunds/dead-letters');
@@ -69,11 +69,14 @@ test('dead letters return to their topics as they were', async () => {
   const messages = (await json('/topics/refunds/messages'))['items'] as Record<string, unknown>[];
   assert.deepEqual(
     messages.map(({ body, key, headers }) => ({ body, key, headers })),
-    [{ colour: 'red' }, { colour: 'red', 'grapevine-group': 'refunds' }].map((headers) => ({
-      body: 'pay',
-      key: 'k',
-      headers,
-    })),
+    [
+      { body: 'pay', key: 'k', headers: { colour: 'red' } },
+      {
+        body: 'pay',
+        key: undefined,
+        headers: { colour: 'red', 'grapevine-group': 'refunds', 'grapevine-job-key': 'k' },
+      },
+    ],
   );
   const [again] = (await json('/queues/refunds'))['unsettled'] as Record<string, unknown>[];
   assert.equal(again?.['id'], (messages[1] as { id: string }).id);

@@ -1,6 +1,7 @@
 import {
   deadLetterHeaders,
   deadLetterTopic,
+  jobKeyHeader,
   runHeader,
   timeHeaders,
 } from '@grapevine/shared/contracts/queue-headers.ts';
@@ -18,6 +19,7 @@ export function deadLetterDraft(
   { id, entry }: CompleteEntry,
 ): EntryDraft {
   const { author, contentType, key, body, topic } = entry;
+  const jobKey = entry.headers[jobKeyHeader];
   const names = deadLetterHeaders;
   const about = {
     [names.group]: group,
@@ -25,6 +27,7 @@ export function deadLetterDraft(
     [names.topic]: topic,
     [names.reason]: reason,
     [names.attempts]: String(attempts),
+    ...(jobKey === undefined ? {} : { [jobKeyHeader]: jobKey }),
     ...(runMs === undefined ? {} : { [runHeader]: new Date(runMs).toISOString() }),
   };
   const own = Object.entries(entry.headers).filter(

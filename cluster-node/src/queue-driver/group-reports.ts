@@ -6,7 +6,7 @@ import type {
   ListPart,
   WaitingMessage,
 } from '@grapevine/shared/contracts/queue-api.ts';
-import { deadLetterTopic } from '@grapevine/shared/contracts/queue-headers.ts';
+import { deadLetterTopic, jobKeyOf } from '@grapevine/shared/contracts/queue-headers.ts';
 import { hlcFromHex, hlcMs, hlcToHex } from '@grapevine/shared/log/hlc.ts';
 import { GroupState } from '../queues/group-state.ts';
 import type { Place } from '../queues/records.ts';
@@ -110,7 +110,8 @@ export class GroupReports {
     const stored = this.#read(place);
     const waiting = driver.queues.explain(group, place, driver.now());
     if (stored === undefined || waiting === undefined) return undefined;
-    const { topic, key = null } = stored.entry;
+    const { topic } = stored.entry;
+    const key = jobKeyOf(stored.entry) ?? null;
     const { attempts = 0, reason } = driver.queues.state(group)?.failure(place) ?? {};
     return { id: stored.id, topic, key, publishedMs: hlcMs(place.hlc), attempts, reason, ...this.#waiting(waiting) };
   }

@@ -1,5 +1,11 @@
 import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
-import { deadLetterHeaders, deliveryOf, groupHeader, repetitionOf } from '@grapevine/shared/contracts/queue-headers.ts';
+import {
+  deadLetterHeaders,
+  deliveryOf,
+  groupHeader,
+  jobKeyOf,
+  repetitionOf,
+} from '@grapevine/shared/contracts/queue-headers.ts';
 import { nextRunMs, type Repetition } from '@grapevine/shared/contracts/repetition.ts';
 import { hlcMs, packHlc } from '@grapevine/shared/log/hlc.ts';
 import type { Lane, MessageReader, Position, Priority } from '../queues/message.ts';
@@ -154,7 +160,7 @@ export class MessagePositions implements MessageReader {
       origin,
       seq,
       hlc,
-      key: entry.key,
+      key: jobKeyOf(entry),
       priority,
       deliverAtMs,
       repetition,

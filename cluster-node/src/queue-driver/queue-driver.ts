@@ -3,7 +3,7 @@ import type { Clock } from '@grapevine/shared/clock.ts';
 import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Stoppable } from '@grapevine/shared/lifecycle.ts';
-import { queuesTopic } from '@grapevine/shared/log/internal-topics.ts';
+import { erasuresTopic, queuesTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { Random } from '@grapevine/shared/random.ts';
 import type { Logger } from 'pino';
 import { archiveFailure } from '../archive/archive-failure.ts';
@@ -16,12 +16,14 @@ import { Queues } from '../queues/queues.ts';
 import { decodeRecord, encodeRecord } from '../queues/record-bytes.ts';
 import type { PlacedRecord } from '../queues/records.ts';
 import type { VoteResponse } from '../queues/voter.ts';
-import { DataDamage } from '../store/damage.ts';
+import { DataDamage, unlessDamaged } from '../store/damage.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import type { CheckedSegment } from '../store/log-store.ts';
+import { erasedBy } from '../views/requested-erasures.ts';
 import type { Views } from '../views/views.ts';
 import type { MemberDigest } from '../wire/messages.ts';
 import { deadLetterDraft } from './dead-letters.ts';
+import { isGone } from './gone-messages.ts';
 import { QueueCounts } from './queue-counts.ts';
 import type { RecentMessages } from './recent-messages.ts';
 import { readQueueRecords } from './stored-records.ts';
@@ -59,7 +61,7 @@ export interface QueueDriverParts {
   readonly node: QueueNode;
   /** Everything that is flushed. */
   readonly store: KeyValueReader;
-  readonly views: Pick<Views, 'entry'>;
+  readonly views: Pick<Views, 'entry' | 'locate'>;
   readonly reader: MessageReader;
   /** From which `reader` takes new messages. */
   readonly recent: Pick<RecentMessages, 'add'>;
@@ -206,6 +208,7 @@ export class QueueDriver implements Stoppable {
       .filter(({ origin, size }) => size > (this.#applied.get(origin) ?? 0));
     for (const { origin, size } of sizes) this.#applied.set(origin, size);
     this.#step({ type: 'flushed', sizes, records, topics: [...topics], written: [] });
+    if (topics.has(erasuresTopic)) this.#noteErasures(segments);
   }
 
   /** Responds to another node that claims groups. Throws `UNAVAILABLE` while this node is starting. */
@@ -267,7 +270,10 @@ export class QueueDriver implements Stoppable {
       const wasRestored = (node.flushed().get(options.origin) ?? 0) > this.#ownSizeAtStart;
       const hasLostData = options.hasLostVotes || wasRestored;
       const times = { voteMs, leaseMs: options.leaseMs, maxLeaseMs, retryMs, checkpointEvery };
-      this.#queues = new Queues({ ...options, ...times, hasLostData }, { reader, random });
+      this.#queues = new Queues(
+        { ...options, ...times, hasLostData },
+        { reader, random, isGone: (group, place) => isGone(this.#parts, group, place) },
+      );
       this.#step({ type: 'flushed', sizes, records, topics: [], written: [] });
     } catch (error) {
       if (!(error instanceof DataDamage)) throw error;
@@ -341,6 +347,17 @@ export class QueueDriver implements Stoppable {
       }
     }
     return await node.append(drafts);
+  }
+
+  #noteErasures(segments: readonly CheckedSegment[]): void {
+    const erased = segments.flatMap(({ entries }) =>
+      entries.flatMap((entry) => (entry === undefined ? [] : erasedBy(entry))),
+    );
+    const messages = erased.flatMap(({ id, topic }) => {
+      const place = unlessDamaged(() => this.#parts.views.locate(id));
+      return place === undefined ? [] : [{ ...place, topic }];
+    });
+    this.#step({ type: 'erased', messages });
   }
 
   #noteHolders(): void {

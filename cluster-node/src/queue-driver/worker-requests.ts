@@ -1,4 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
+import type { Message } from '@grapevine/shared/contracts/node-api.ts';
 import type {
   ExtendResponse,
   GroupList,
@@ -11,7 +12,7 @@ import type {
   SettleRequest,
   SettleResponse,
 } from '@grapevine/shared/contracts/queue-api.ts';
-import { deadLetterTopic, runHeader } from '@grapevine/shared/contracts/queue-headers.ts';
+import { deadLetterTopic, jobKeyOf, runHeader } from '@grapevine/shared/contracts/queue-headers.ts';
 import { definedOnly } from '@grapevine/shared/defined-only.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { isArchiveFailure } from '../archive/archive-failure.ts';
@@ -25,12 +26,12 @@ import type { KeyValueReader } from '../store/key-value.ts';
 import { messageJson } from '../views/message-json.ts';
 import { type CompleteEntry, isComplete, type StoredEntry } from '../views/stored-entry.ts';
 import type { Views } from '../views/views.ts';
+import { isReplaced } from './gone-messages.ts';
 import { GroupReports } from './group-reports.ts';
 import type { QueueDriver, QueueNode, QueueRequest, QueueResponse } from './queue-driver.ts';
 import type { GroupFilter, LeaseWait, QueueService } from './queue-service.ts';
 import { fencingToken, parseReceipt, receiptText } from './receipts.ts';
 import type { RecentMessages } from './recent-messages.ts';
-import { isReplaced } from './replaced-repetition.ts';
 import { SettlementBatches } from './settlement-batches.ts';
 import type { VoteQuestion } from './voters.ts';
 
@@ -216,7 +217,7 @@ export class WorkerRequests implements QueueService {
       case 'different-topics':
         return new GrapevineError(
           'GROUP_IN_USE',
-          `The group ${group} has workers or has processed jobs, with other topics or another order.`,
+          `The group ${group} has other topics or another order, and has workers or has processed or skipped messages.`,
         );
       case 'no-group':
         return new GrapevineError('NO_GROUP', `There is no group ${group}.`);
@@ -248,11 +249,7 @@ export class WorkerRequests implements QueueService {
       void this.#parts.driver.request({ type: 'settle', group, settlements: [{ receipt: delivery, outcome }] });
       return undefined;
     }
-    const stable = messageJson(stored);
-    const message =
-      runMs === undefined
-        ? stable
-        : { ...stable, headers: { ...stable.headers, [runHeader]: new Date(runMs).toISOString() } };
+    const message = jobMessage(stored, runMs);
     const { idempotencyKey } = stored.entry;
     const job = { message, receipt: receiptText(delivery), fencingToken: fencingToken(token), attempt, leaseMs };
     return idempotencyKey === undefined ? job : { ...job, idempotencyKey };
@@ -289,6 +286,14 @@ export class WorkerRequests implements QueueService {
     this.#parts.node.suspect(error);
     return 'damaged';
   }
+}
+
+/** The message as its worker gets it. `runMs`: the time of this run, if it is repeated. */
+function jobMessage(stored: CompleteEntry, runMs: number | undefined): Message {
+  const message = messageJson(stored);
+  const key = jobKeyOf(message) ?? null;
+  if (runMs === undefined) return key === message.key ? message : { ...message, key };
+  return { ...message, key, headers: { ...message.headers, [runHeader]: new Date(runMs).toISOString() } };
 }
 
 /** Whether nothing has to be fetched from the archive. */

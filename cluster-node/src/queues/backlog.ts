@@ -42,6 +42,8 @@ export class Backlog {
   readonly #lanes: readonly LaneProgress[];
   /** In an ordered group, what did not fit into memory of keys with many messages. */
   readonly #overflow = new KeyOverflow();
+  /** The repeated ones among the messages, by key. */
+  readonly #repeated = new Map<string, Set<Message>>();
   /** The earliest time of the scheduled messages that did not fit into memory. */
   #skippedFromMs = Number.POSITIVE_INFINITY;
 
@@ -114,9 +116,23 @@ export class Backlog {
     if (!this.#messages.has(message.position)) this.#add(message);
   }
 
+  /** Returns the repeated messages that have the key of one of `messages`, which may have replaced them. */
+  repeatedWithKeysOf(messages: readonly Message[]): Message[] {
+    if (this.#repeated.size === 0) return [];
+    const keys = new Set(messages.map(({ position }) => position.key));
+    return [...keys].flatMap((key) => (key === undefined ? [] : [...(this.#repeated.get(key) ?? [])]));
+  }
+
   remove({ position, lane }: Message): void {
-    if (!this.#messages.has(position)) return;
+    const message = this.#messages.get(position);
+    if (message === undefined) return;
     this.#messages.delete(position);
+    const { key, repetition } = position;
+    if (key !== undefined && repetition !== undefined) {
+      const others = this.#repeated.get(key);
+      others?.delete(message);
+      if (others?.size === 0) this.#repeated.delete(key);
+    }
     if (lane === 'all') this.#overflow.removed(position.key);
     const progress = this.#lanes.find((each) => each.lane === lane);
     if (progress !== undefined) progress.loaded--;
@@ -161,6 +177,9 @@ export class Backlog {
 
   #add(message: Message): void {
     this.#messages.set(message.position, message);
+    const { key, repetition } = message.position;
+    if (key !== undefined && repetition !== undefined)
+      this.#repeated.getOrInsertComputed(key, () => new Set()).add(message);
     if (message.lane === 'all') this.#overflow.added(message.position.key);
     const progress = this.#lanes.find(({ lane }) => lane === message.lane);
     if (progress !== undefined) progress.loaded++;

@@ -14,6 +14,8 @@ export interface FailedMessage {
   readonly reason: string;
   /** Whether there are no further attempts, whatever the group's rules allow. */
   readonly isFinal: boolean;
+  /** Whether a repeated message has no further runs either. */
+  readonly endsRepetition?: boolean;
   /** Time until the next attempt, if there is one. */
   readonly delayMs: number;
 }
@@ -48,10 +50,11 @@ export function decide(
     else settled.push(message);
   };
   for (const message of done) end(message);
-  for (const { message, attempts, reason, isFinal, delayMs } of failed) {
+  for (const { message, attempts, reason, isFinal, endsRepetition, delayMs } of failed) {
     const { origin, seq } = message.position;
     if (isFinal || attempts >= rules.maxAttempts) {
-      end(message);
+      if (endsRepetition === true) settled.push(message);
+      else end(message);
       const letter = { group, origin, seq, reason, attempts };
       deadLetters.push(message.position.repetition === undefined ? letter : { ...letter, runMs: message.runMs });
     } else {

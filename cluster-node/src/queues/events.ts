@@ -63,6 +63,8 @@ export type QueueEvent =
       /** `write` effects that are among the new entries, and the size of this node's log that includes them. */
       readonly written: readonly { readonly writeId: number; readonly size: number }[];
     }
+  /** These messages were erased. */
+  | { readonly type: 'erased'; readonly messages: readonly (Place & { readonly topic: string })[] }
   /** The records of a `write` effect were not written. */
   | { readonly type: 'write-failed'; readonly writeId: number }
   /** A voter has flushed this many entries of this node's own log. */

@@ -28,6 +28,8 @@ export interface GroupQueuePorts {
   readonly state: GroupState;
   readonly reader: MessageReader;
   readonly random: Random;
+  /** Whether a message was erased, or is not repeated any more. Reads from the disk. */
+  readonly isGone: (place: Place) => boolean;
   /** The epoch of this owner's claim. */
   readonly epoch: number;
   /** Returns a token that is later than all before. */
@@ -171,7 +173,7 @@ export class GroupQueue {
         return 'settled';
       }
       if (outcome.kind === 'done') done.push(message);
-      else if (outcome.kind === 'gone') gone.push(message);
+      else if (outcome.kind === 'gone' || (outcome.kind === 'retry' && this.#ports.isGone(receipt))) gone.push(message);
       else {
         const failure = this.#failed(message, outcome.reason);
         if (outcome.kind === 'reject') failed.push({ ...failure, isFinal: true });
@@ -214,20 +216,26 @@ export class GroupQueue {
   /** Moves those of the messages that no worker has to the dead-letter topic. */
   expire(ticket: number, places: readonly Place[], now: Now): void {
     const expired: FailedMessage[] = [];
-    const foreign: Message[] = [];
+    const gone: Message[] = [];
     for (const place of places) {
       const message = this.#ports.state.isSettled(place) ? undefined : this.#backlog.find(place);
       if (message?.state !== 'waiting') continue;
       const attempts = this.#ports.state.failure(place)?.attempts ?? 0;
       this.#backlog.adopt(message);
       this.#withhold(message);
-      if (this.#isForeign(message)) foreign.push(message);
-      else expired.push({ message, attempts, reason: 'expired', isFinal: true, delayMs: 0 });
+      if (this.#isForeign(message) || this.#ports.isGone(place)) gone.push(message);
+      else expired.push({ message, attempts, reason: 'expired', isFinal: true, endsRepetition: true, delayMs: 0 });
     }
-    this.#decide({ gone: foreign, failed: expired }, now, (confirmation) => {
-      const count = confirmation === 'held' ? expired.length + foreign.length : 0;
+    this.#decide({ gone, failed: expired }, now, (confirmation) => {
+      const count = confirmation === 'held' ? expired.length + gone.length : 0;
       this.#ports.emit({ type: 'expired', ticket, count });
     });
+  }
+
+  /** A message was erased. While it waits for its time, it would keep others with its key waiting. */
+  erased(place: Place, now: Now): void {
+    const message = this.#backlog.get(place);
+    if (message?.state === 'waiting') this.#drop([message], now);
   }
 
   /** The current leases, for the next owner. */
@@ -250,8 +258,9 @@ export class GroupQueue {
     if (loaded.length === 0) return;
     const foreign = loaded.filter((message) => this.#isForeign(message));
     for (const message of loaded) if (!this.#isForeign(message)) this.#receive(message, now);
-    for (const message of foreign) this.#withhold(message);
-    this.#decide({ gone: foreign }, now, () => {});
+    this.#drop(foreign, now);
+    const isReplaced = ({ state, position }: Message): boolean => state === 'waiting' && this.#ports.isGone(position);
+    this.#drop(this.#backlog.repeatedWithKeysOf(loaded).filter(isReplaced), now);
   }
 
   /** Returns why a message is not delivered now, or undefined if it is settled or does not belong to the group. */
@@ -276,6 +285,12 @@ export class GroupQueue {
   /** Whether the message was published for another group that reads the same topic. */
   #isForeign({ position: { onlyGroup } }: Message): boolean {
     return onlyGroup !== undefined && onlyGroup !== this.group;
+  }
+
+  /** Settles messages that no worker has or will get. */
+  #drop(gone: readonly Message[], now: Now): void {
+    for (const message of gone) this.#withhold(message);
+    this.#decide({ gone }, now, () => {});
   }
 
   /** No worker gets the message while a record about it is written. */
@@ -396,11 +411,11 @@ export class GroupQueue {
       confirmed('held', now);
       return;
     }
-    const { state, reader } = this.#ports;
-    const nextRunMs = ({ position: { repetition }, runMs }: Message): number =>
-      repetition === undefined
+    const { state, reader, isGone } = this.#ports;
+    const nextRunMs = ({ position, runMs }: Message): number =>
+      position.repetition === undefined || isGone(position)
         ? Number.POSITIVE_INFINITY
-        : reader.nextRunMs(repetition, Math.max(runMs, now.wallMs - catchUpMs));
+        : reader.nextRunMs(position.repetition, Math.max(runMs, now.wallMs - catchUpMs));
     const { settled, retried, records, deadLetters } = decide(state, gone, done, failed, now, nextRunMs);
     this.#ports.write(records, deadLetters, (confirmation, then) => {
       if (confirmation === 'held') {

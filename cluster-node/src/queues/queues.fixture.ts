@@ -22,7 +22,10 @@ export class SingleNode {
   constructor(checkpointEvery = 1_000) {
     const options = { name: 'node-1', origin, boot: 1, voters: ['node-1'], hasLostData: false, checkpointEvery };
     const times = { voteMs: 2_000, leaseMs: 30_000, maxLeaseMs: 43_200_000, retryMs: 1_000 };
-    this.queues = new Queues({ ...options, ...times }, { reader: this.disk, random: new SeededRandom(1) });
+    this.queues = new Queues(
+      { ...options, ...times },
+      { reader: this.disk, random: new SeededRandom(1), isGone: () => false },
+    );
     this.step({ type: 'nodes', available: ['node-1'] });
     // The first request makes the node claim a slot, and is refused.
     for (const group of ['jobs', 'billing']) this.lease(1, group);

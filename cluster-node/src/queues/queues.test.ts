@@ -150,6 +150,15 @@ describe('a work queue', () => {
     assert.ok(!node.queues.isNeeded('jobs', leased));
   });
 
+  it('ends a repeated message when it expires, with one dead letter', () => {
+    const repetition = { cron: '0 8 * * *', timezone: 'UTC' };
+    const { node, first } = nodeWith({ repetition, deliverAtMs: 1 });
+    const places = [{ origin: 'a', seq: first }];
+    const expire = () => node.request({ type: 'expire', ticket: node.nextTicket(), group: 'jobs', places })?.count;
+    assert.deepEqual([expire(), expire(), node.deadLetters.length], [1, 0, 1]);
+    assert.ok(node.queues.state('jobs')?.isSettled(places[0]));
+  });
+
   it('delivers urgent messages first, and scheduled ones when their time has come', () => {
     const { node, first } = nodeWith({ priority: 2 }, { priority: 1 }, { priority: 0 }, {});
     node.publish({ deliverAtMs: node.now.wallMs + 60_000, priority: 0 });

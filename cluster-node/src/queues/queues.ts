@@ -35,6 +35,8 @@ export interface QueuesOptions extends OwnershipOptions, LeaseOptions {
 export interface QueuesPorts {
   readonly reader: MessageReader;
   readonly random: Random;
+  /** Whether a message was erased, or is not repeated any more for this group. Reads from the disk. */
+  readonly isGone: (group: string, place: Place) => boolean;
 }
 
 /**
@@ -195,6 +197,9 @@ export class Queues {
         break;
       case 'flushed':
         return this.#flushed(event);
+      case 'erased':
+        for (const { topic, ...place } of event.messages) this.#erased(topic, place, now);
+        break;
       case 'write-failed':
         this.#confirmations.failed(event.writeId, now);
         break;
@@ -255,6 +260,11 @@ export class Queues {
       for (const { group } of this.#groups.reading(topic)) this.#grew(group);
     }
     return hasClaims;
+  }
+
+  #erased(topic: string, place: Place, now: Now): void {
+    for (const group of this.needing(topic, place))
+      this.#tenures.get(slotOf(group))?.queues.get(group)?.erased(place, now);
   }
 
   /** There are new messages that the group may read. */
@@ -443,6 +453,7 @@ export class Queues {
       {
         ...this.#ports,
         state,
+        isGone: (place) => this.#ports.isGone(group, place),
         epoch: tenure.claim.epoch,
         nextToken: () => this.#nextToken(tenure),
         emit: (effect) => this.#emit(effect),

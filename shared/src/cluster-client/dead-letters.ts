@@ -1,7 +1,7 @@
 import { limits } from '../contracts/limits.ts';
 import type { DraftInput, Message } from '../contracts/node-api.ts';
 import type { Job, ListPart, SettleRequestInput } from '../contracts/queue-api.ts';
-import { deadLetterHeaders, deadLetterTopic, groupHeader, redriveKeyPrefix } from '../contracts/queue-headers.ts';
+import { deadLetterHeaders, deadLetterTopic, groupHeader, jobKeyHeader, jobKeyOf } from '../contracts/queue-headers.ts';
 import type { ErrorCode } from '../errors/catalogue.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
 import { requireScope } from '../identity/identity.ts';
@@ -124,9 +124,8 @@ function draftOf(group: string, { id, body, contentType, key, headers }: Message
     body,
     contentType,
     // Other groups that read the topic have processed the original.
-    headers: { ...Object.fromEntries(own), [groupHeader]: group },
-    ...(key === null ? {} : { key }),
-    idempotencyKey: redriveKeyPrefix + id,
+    headers: { ...Object.fromEntries(own), [groupHeader]: group, ...(key === null ? {} : { [jobKeyHeader]: key }) },
+    idempotencyKey: `redrive-${id}`,
   };
 }
 
@@ -139,7 +138,7 @@ function deadLetterOf(group: string, { id, hlc, key, contentType, body, headers 
     reason: headers[names.reason] ?? '',
     attempts: Number(headers[names.attempts] ?? 0) || 0,
     failedMs: hlcHexMs(hlc),
-    key,
+    key: jobKeyOf({ key, headers }) ?? null,
     contentType,
     body,
   };

@@ -21,8 +21,11 @@ export const groupHeader = 'grapevine-group';
 export const timeHeaders: readonly string[] = [deliverAtHeader, delayHeader, cronHeader, timezoneHeader];
 /** Work queues add it to repeated jobs: the time of this run in ISO 8601. */
 export const runHeader = 'grapevine-run-at';
-/** The idempotency keys of dead letters that were published once more begin with this. */
-export const redriveKeyPrefix = 'redrive-';
+/**
+ * The key of a job whose message has none, such as a dead letter that was published once more. With the key itself, the copy would replace newer
+ * messages in the state of the topic, and end a repetition.
+ */
+export const jobKeyHeader = 'grapevine-job-key';
 
 const priorities = new Map(Object.entries({ high: 0, normal: 1, low: 2 } as const));
 
@@ -60,6 +63,17 @@ function isAfterEndOfMonth(time: string): boolean {
 
 /** The headers that say when and how urgently a message is delivered. */
 export const deliveryHeaders = [deliverAtHeader, delayHeader, priorityHeader] as const;
+
+/** The key by which work queues order a message, and which its worker gets. */
+export function jobKeyOf({
+  key,
+  headers,
+}: {
+  readonly key?: string | null;
+  readonly headers: Headers;
+}): string | undefined {
+  return key ?? (headers[jobKeyHeader] || undefined);
+}
 
 /** Returns when a message is repeated, if it is. */
 export function repetitionOf(headers: Headers): Repetition | undefined {

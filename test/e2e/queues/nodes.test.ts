@@ -5,7 +5,7 @@ import { after, before, describe, it } from 'node:test';
 import { systemClock } from '@grapevine/shared/clock.ts';
 import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
 import { ClusterClient } from '@grapevine/shared/cluster-client/cluster-client.ts';
-import { redrive } from '@grapevine/shared/cluster-client/dead-letters.ts';
+import { listDeadLetters, redrive } from '@grapevine/shared/cluster-client/dead-letters.ts';
 import type { Job } from '@grapevine/shared/contracts/queue-api.ts';
 import { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
 import { type GrantedScope, scopes } from '@grapevine/shared/identity/scopes.ts';
@@ -235,6 +235,57 @@ describe('work queues', () => {
     });
     await client.publish(caller, { messages });
     for (const group of groups) assert.deepEqual(bodiesOf(await lease(group)), [group]);
+  });
+
+  it('end a repeated job as soon as it is replaced, not at its next run', async () => {
+    const { client } = cluster;
+    const yearly = { topic: 'yearly', key: 'taxes', headers: { 'grapevine-cron': '0 0 29 2 *' } };
+    const waiting = async () => (await client.queues.inspect(caller, 'yearly', { limit: 10 })).unsettled;
+    const isOnly = async (id) => (await waiting()).map((message) => message.id).join() === id;
+    await client.queues.define(caller, 'yearly', {});
+    // The owner finds the first two together, and has the second in memory when the third arrives.
+    for (const bodies of [['first', 'second'], ['third']]) {
+      const { results } = await client.publish(caller, { messages: bodies.map((body) => ({ ...yearly, body })) });
+      await until('only the newest is left', () => isOnly(results.at(-1)?.id));
+    }
+  });
+
+  it('keep the state of a topic when an old dead letter is published again, and give its job the key', async () => {
+    const { client } = cluster;
+    const topic = 'prices';
+    const run = async (outcome) => {
+      const jobs = await lease(topic);
+      await settle(topic, jobs, outcome);
+      return jobs.map(({ message: { key, body } }) => [key, body]);
+    };
+    await client.publish(caller, { messages: [{ topic, key: 'grapes', body: 'old' }] });
+    await run({ outcome: 'reject', reason: 'too low' });
+    await client.publish(caller, { messages: [{ topic, key: 'grapes', body: 'new' }] });
+    await run();
+    for (const outcome of [{ outcome: 'reject', reason: 'still too low' }, { outcome: 'done' }]) {
+      const keysOfDead = async () =>
+        (await listDeadLetters(client, caller, topic, { limit: 9 })).items.map(({ key }) => key);
+      await until('there is a dead letter with the key', async () => (await keysOfDead()).join() === 'grapes');
+      await until('it is published again', async () => (await redrive(client, caller, topic)).redriven === 1);
+      assert.deepEqual(await run(outcome), [['grapes', 'old']]);
+    }
+    const { items } = await client.messages(caller, topic, { limit: 10, newestPerKey: true });
+    assert.deepEqual(
+      items.map(({ body }) => body),
+      ['new'],
+    );
+  });
+
+  it('deliver the next message of a key when the one that it waits for is erased', async () => {
+    const { client } = cluster;
+    await client.queues.define(caller, 'steps', { isOrdered: true });
+    const messages = ['bad', 'good'].map((body) => ({ topic: 'steps', key: 'ada', body }));
+    await client.publish(caller, { messages });
+    const jobs = await lease('steps');
+    await settle('steps', jobs, { outcome: 'retry', reason: 'bad', delayMs: 3_600_000 });
+    await until('it is erased', () => client.erase(caller, { ids: [jobs[0].message.id] }));
+    assert.deepEqual(bodiesOf(await lease('steps')), ['good']);
+    assert.equal((await client.queues.inspect(caller, 'steps', { limit: 1 })).retrying, 0);
   });
 
   it('are listed alike by all nodes, also while only the owner knows of a worker', async () => {

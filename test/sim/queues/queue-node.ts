@@ -114,6 +114,7 @@ export class QueueNode {
           nextRunMs: this.disk.nextRunMs,
         },
         random: this.#random,
+        isGone: () => false,
       },
     );
     this.#heardMs.clear();
