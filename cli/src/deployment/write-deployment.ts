@@ -137,7 +137,7 @@ function addressesOf(configs: readonly HostConfig[]): Addresses {
   };
 }
 
-/** Those that some host has already, because all have to use the same and a change needs a stop of all nodes. */
+/** Those that some host has already, because all have to use the same and a change needs a restart of all nodes. */
 function votersOf(configs: readonly HostConfig[]): readonly string[] {
   const nodes = configs.filter(({ roles }) => roles.includes('node')).map(({ config }) => config.node);
   return (

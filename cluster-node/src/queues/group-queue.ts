@@ -44,6 +44,8 @@ export interface Inheritance {
   readonly startedMs: number;
   /** Covers the messages that the previous owner may have delivered without writing it down. */
   readonly unknown: Vector;
+  /** Monotonic time at which the leases of these messages have ended. */
+  readonly untilMs: number;
 }
 
 /** Messages that workers do not have any more. */
@@ -315,7 +317,7 @@ export class GroupQueue {
     const { position } = message;
     const failure = state.failure(position);
     if (failure !== undefined) failedBefore(message, failure, now);
-    const { startedMs, unknown } = this.#inherited;
+    const { startedMs, unknown, untilMs } = this.#inherited;
     const hold = state.hold(position);
     const heldUntilMs = startedMs + (hold?.leaseMs ?? 0) * clockTolerance;
     if (hold !== undefined && now.monotonicMs < heldUntilMs) {
@@ -323,7 +325,6 @@ export class GroupQueue {
       this.#occupy(message, { token, attempt, sinceMs: startedMs - heldMs, untilMs: heldUntilMs });
       return;
     }
-    const untilMs = startedMs + this.#options.leaseMs * clockTolerance;
     const isInherited = now.monotonicMs < untilMs && position.seq < (unknown.get(position.origin) ?? 0);
     if (isInherited) this.#schedule.suspend(message, untilMs);
     this.#schedule.add(message, now);

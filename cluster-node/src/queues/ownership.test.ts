@@ -49,7 +49,7 @@ function openOwnership(isUsed = true) {
     return nowMs - startedMs;
   };
   if (isUsed) takeOver();
-  return { ownership, takeOver, nextClaim, win };
+  return { ownership, takeOver, nextClaim, win, now: () => nowMs };
 }
 
 test('a node that claims a slot in vain does so ever more rarely, until it has owned the slot', () => {
@@ -75,4 +75,19 @@ test('the first owner of a slot needs some milliseconds, even if its claim reach
   ownership.request(slot);
   const tookMs = win(2);
   assert.ok(tookMs < 100, `${tookMs} ms`);
+});
+
+test('an owner does not outbid the node that it has just released a slot to, unless the available nodes change', () => {
+  const waits = [voters, ['node-1', 'node-2']].map((available) => {
+    const { ownership, takeOver, nextClaim, win, now } = openOwnership();
+    win();
+    takeOver();
+    const releasedMs = now();
+    const types = ownership.advance(releasedMs).map(({ type }) => type);
+    assert.deepEqual(types, ['stop']);
+    ownership.useNodes(available);
+    const claimsAtOnce = ownership.advance(releasedMs).some(({ type }) => type === 'claim');
+    return claimsAtOnce ? 0 : nextClaim() - releasedMs;
+  });
+  assert.deepEqual(waits, [voteMs, 0]);
 });

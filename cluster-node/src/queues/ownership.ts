@@ -85,6 +85,12 @@ export class Ownership {
   readonly #ports: OwnershipPorts;
   readonly #tenures = new Map<number, Tenure>();
   readonly #nextClaimMs = new Map<number, number>();
+  /**
+   * Slots that this node has given up, with the time until which it leaves them to the other node. That one may just have started: a claim
+   * against it would void the release, and the next owner would have to wait as after a crash.
+   */
+  readonly #yieldedUntilMs = new Map<number, number>();
+  #available = '';
   /** For each slot, the claims since this node last owned it. */
   readonly #vainClaims = new Map<number, number>();
   /** Requests without a response from every voter, by id. */
@@ -111,6 +117,8 @@ export class Ownership {
   /** The nodes that can own slots. Without a majority of the voters among them, claims would be useless. */
   useNodes(available: readonly string[]): void {
     const { name, voters } = this.#options;
+    if (available.join() !== this.#available) this.#yieldedUntilMs.clear();
+    this.#available = available.join();
     const votes = voters.filter((voter) => available.includes(voter)).length;
     this.#hasQuorum = votes >= majorityOf(voters.length) && available.includes(name);
     this.#preferred = this.#hasQuorum ? preferredSlots(name, available) : [];
@@ -184,7 +192,7 @@ export class Ownership {
     for (const { state, majorityMs } of this.#tenures.values()) {
       if (state === 'waiting') atMs = Math.min(atMs, (majorityMs ?? 0) + this.#waitMs);
     }
-    for (const slot of this.#wanted()) atMs = Math.min(atMs, this.#nextClaimMs.get(slot) ?? 0);
+    for (const slot of this.#wanted()) atMs = Math.min(atMs, this.#claimableMs(slot));
     return atMs;
   }
 
@@ -192,6 +200,11 @@ export class Ownership {
   #wanted(): number[] {
     const used = this.#preferred.filter((slot) => this.#ports.board.highest(slot) !== undefined);
     return [...used, ...this.#requested].filter((slot) => !this.#tenures.has(slot));
+  }
+
+  /** The earliest time of the next claim to a slot. */
+  #claimableMs(slot: number): number {
+    return Math.max(this.#nextClaimMs.get(slot) ?? 0, this.#yieldedUntilMs.get(slot) ?? 0);
   }
 
   get #isAsking(): boolean {
@@ -263,6 +276,7 @@ export class Ownership {
       return;
     }
     this.#tenures.delete(slot);
+    if (hasRight) this.#yieldedUntilMs.set(slot, nowMs + this.#options.voteMs);
     if (wasActive) this.#effects.push({ type: 'stop', slot, releaseTo: hasRight ? to : undefined });
   }
 
@@ -271,7 +285,7 @@ export class Ownership {
     const { board, random } = this.#ports;
     const claims: Claim[] = [];
     for (const slot of this.#wanted()) {
-      if (nowMs < (this.#nextClaimMs.get(slot) ?? 0)) continue;
+      if (nowMs < this.#claimableMs(slot)) continue;
       const claim = { slot, epoch: (board.highest(slot)?.epoch ?? 0) + 1, origin, boot };
       // Nodes that disagree about who is available would otherwise take the slot from each other continuously.
       const vainClaims = this.#vainClaims.get(slot) ?? 0;

@@ -4,6 +4,7 @@ import type { Delivery } from './events.ts';
 import { GroupState } from './group-state.ts';
 import type { SimMessage } from './queue-disk.fixture.ts';
 import { SingleNode } from './queues.fixture.ts';
+import { slotOf } from './slots.ts';
 
 const seqs = (deliveries: readonly Delivery[]): number[] => deliveries.map(({ seq }) => seq);
 
@@ -538,6 +539,32 @@ describe('an ordered work queue', () => {
     assert.deepEqual(node.lease(10, 'billing'), []);
     assert.equal(node.settle(first, { kind: 'done' }, 'billing'), 'settled');
     assert.deepEqual(seqs(node.lease(10, 'billing')), [first.seq + 2]);
+  });
+
+  it('is not released to another node while a worker of an earlier owner may have one of its keys', () => {
+    const node = new SingleNode();
+    node.define({ isOrdered: true });
+    node.publish({ key: 'a' });
+    const recordsOf = (kind) => node.disk.records(new Map()).filter(({ record }) => record.kind === kind);
+    /** Another node claims the slot and dies, so that this one takes it back. Returns whether it was released. */
+    const isReleased = () => {
+      const before = recordsOf('release').length;
+      const epoch = Math.max(...recordsOf('claim').map(({ record }) => record.claim.epoch)) + 1;
+      const record = { kind: 'claim', claim: { slot: slotOf('jobs'), epoch, origin: 'b', boot: 1 } };
+      node.step({
+        type: 'flushed',
+        sizes: [],
+        records: [{ origin: 'b', seq: epoch, record }],
+        topics: [],
+        written: [],
+      });
+      node.wait(6_000);
+      assert.ok(node.queues.mayDeliver('jobs', node.now.monotonicMs));
+      return recordsOf('release').length > before;
+    };
+    assert.deepEqual([isReleased(), isReleased()], [true, false]);
+    node.wait(40_000);
+    assert.equal(isReleased(), true);
   });
 
   it('cannot change its topics once it has settled a message', () => {

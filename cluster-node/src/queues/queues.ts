@@ -2,6 +2,7 @@ import type { Random } from '@grapevine/shared/random.ts';
 import type { Now } from '../core/ports.ts';
 import { Checkpoints } from './checkpoints.ts';
 import { ClaimBoard } from './claim-board.ts';
+import { clockTolerance } from './clock-tolerance.ts';
 import { Confirmations, type Confirmed } from './confirmations.ts';
 import type { DeadLetter, QueueEffect, QueueEvent, Refusal } from './events.ts';
 import { GroupQueue, type Inheritance, type LeaseOptions } from './group-queue.ts';
@@ -412,7 +413,11 @@ export class Queues {
   #start(claim: Claim, isHandedOver: boolean, now: Now): void {
     this.#tenures.set(claim.slot, {
       claim,
-      inherited: { startedMs: now.monotonicMs, unknown: new Map(isHandedOver ? [] : this.#applied) },
+      inherited: {
+        startedMs: now.monotonicMs,
+        untilMs: now.monotonicMs + this.#options.leaseMs * clockTolerance,
+        unknown: new Map(isHandedOver ? [] : this.#applied),
+      },
       checkpoints: new Checkpoints(this.#options.checkpointEvery, this.#applied),
       queues: new Map(),
     });
@@ -431,8 +436,16 @@ export class Queues {
       this.#forget(queue);
     }
     this.#tenures.delete(slot);
+    if (releaseTo === undefined) return;
     // The leases come first: a node that knows of the release also knows them.
-    if (releaseTo !== undefined) this.#write([...records, { kind: 'release', to: releaseTo }]);
+    if (!this.#mayLackLeases(tenure, now)) records.push({ kind: 'release', to: releaseTo });
+    if (records.length > 0) this.#write(records);
+  }
+
+  /** Whether a worker of a crashed owner may still have a key of an ordered group. After a release, the next owner would not wait for it. */
+  #mayLackLeases({ claim: { slot }, inherited }: Tenure, { monotonicMs }: Now): boolean {
+    if (inherited.unknown.size === 0 || monotonicMs >= inherited.untilMs) return false;
+    return this.#groups.some(({ group, rules }) => rules.isOrdered && slotOf(group) === slot);
   }
 
   #forget(queue: GroupQueue): void {

@@ -78,15 +78,13 @@ function handOver(seed: number): number {
   const forMs = world.nowMs() - sinceMs;
   world.runUntil(20_000);
   assert.equal(world.checker.unsettled('jobs', ['jobs']), 0);
-  // Workers give up reporting after a while.
-  if (forMs < times.voteMs) assert.equal(world.checker.counts.repeated, 0);
+  assert.equal(world.checker.counts.repeated, 0);
   return forMs;
 }
 
 describe('a node that leaves', () => {
-  it('hands its groups over, usually without a pause, and then no message is delivered twice', () => {
+  it('hands its groups over with hardly a pause, and no message is delivered twice', () => {
     const pausesMs = Array.from({ length: 12 }, (_, i) => handOver(i + 1));
-    const short = pausesMs.filter((forMs) => forMs < times.voteMs);
-    assert.ok(short.length > pausesMs.length / 3, `${pausesMs.join(', ')} ms`);
+    assert.ok(Math.max(...pausesMs) < times.voteMs / 2, `${pausesMs.join(', ')} ms`);
   });
 });
