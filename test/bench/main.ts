@@ -97,4 +97,5 @@ function write(reports: readonly Report[], { chosen, writesDocument }: BenchOpti
   console.log(`Written to ${Object.keys(files).join(', ')}.`);
 }
 
-process.exitCode = await main();
+// The clients of other products can leave timers behind that would keep the process running.
+process.exit(await main());
