@@ -43,6 +43,13 @@ export const queueMutants: readonly Mutant[] = [
     'const hasRight = wasActive;',
   ),
   mutant(
+    'releases a slot while a worker of a crashed owner may have one of its keys',
+    'queues.ts',
+    'if (!this.#mayLackLeases(tenure, now)) records',
+    'records',
+    'queues.test.ts',
+  ),
+  mutant(
     'calls a message settled when the record is on its own disk only',
     'confirmations.ts',
     '[this.#majority - 1] ?? 0',
