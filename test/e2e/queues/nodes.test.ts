@@ -103,7 +103,9 @@ describe('work queues', () => {
     assert.ok(BigInt(second.fencingToken) > BigInt(first.fencingToken));
     assert.deepEqual(await settle('refunds', [first]), ['late']);
     assert.deepEqual(await settle('refunds', [second], { outcome: 'reject', reason: 'no such order' }), ['settled']);
-    const [letter] = (await cluster.client.messages(caller, 'refunds.dead', { limit: 10 })).items;
+    // A majority has it by now, but any node may respond.
+    const firstLetter = async () => (await cluster.client.messages(caller, 'refunds.dead', { limit: 10 })).items[0];
+    const letter = await until('the dead letter is shown', firstLetter);
     assert.equal(letter?.body, 'x');
     assert.deepEqual(letter.headers, {
       'grapevine-dead-group': 'refunds',
