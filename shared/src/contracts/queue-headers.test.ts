@@ -52,9 +52,8 @@ describe('the headers for work queues', () => {
     }
   });
 
-  it('have no time zone without a cron expression, because it would not apply to other times', () => {
-    const headers = { 'grapevine-deliver-at': '2030-02-01', 'grapevine-timezone': 'Europe/Berlin' };
-    assert.equal(deliveryProblem(headers), 'grapevine-timezone: expected it only together with grapevine-cron');
+  it('can have a time zone without a cron expression, as in release 0.1.0', () => {
+    assert.equal(deliveryProblem({ 'grapevine-timezone': 'Europe/Berlin' }), undefined);
   });
 
   it('are rejected if they could mean different things, or nothing', () => {

@@ -89,10 +89,7 @@ export function idOfRun(id: string, headers: Headers): string {
 
 function repetitionProblem(headers: Headers): string | undefined {
   const repetition = repetitionOf(headers);
-  if (repetition === undefined) {
-    const hasZone = headers[timezoneHeader] !== undefined;
-    return hasZone ? `${timezoneHeader}: expected it only together with ${cronHeader}` : undefined;
-  }
+  if (repetition === undefined) return undefined;
   // The library would take it for a single date.
   if (repetition.cron.includes(':')) {
     return `${cronHeader}: ${expected('a cron expression such as 0 8 * * *').error({ input: repetition.cron })}`;
