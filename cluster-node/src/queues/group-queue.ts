@@ -109,6 +109,11 @@ export class GroupQueue {
     return this.#wants.length === 0 && this.#inFlight === 0;
   }
 
+  /** Whether the group has records or workers. Otherwise somebody has only asked for its name. */
+  get exists(): boolean {
+    return !this.state.isEmpty || !this.isIdle;
+  }
+
   /** Requests that wait for messages. */
   get tickets(): number[] {
     return this.#wants.map(({ ticket }) => ticket);

@@ -290,6 +290,13 @@ describe('a work queue', () => {
     assert.deepEqual(seqs(node.lease(10)), [before + 1], 'the lease of the other one has ended');
   });
 
+  it('is not created by a replay, whose name may be misspelt', () => {
+    const { node } = nodeWith({});
+    const response = node.request({ type: 'replay', ticket: node.nextTicket(), group: 'jobs', fromMs: 0 });
+    assert.equal(response?.type === 'refused' && response.why, 'no-group');
+    assert.deepEqual(node.queues.groups(), []);
+  });
+
   it('ends when it is removed, and starts as a new group when it is defined again', () => {
     const { node, first } = nodeWith({}, {}, {});
     const place = { origin: 'a', seq: first + 2 };

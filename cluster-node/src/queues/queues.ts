@@ -318,7 +318,7 @@ export class Queues {
     this.#useQueue({ ticket, group }, (queue, tenure) => {
       const { state } = queue;
       if (state.isRemoved) this.#emit({ type: 'removed', ticket });
-      else if (state.isEmpty && queue.isIdle) this.#refuse(ticket, 'no-group');
+      else if (!queue.exists) this.#refuse(ticket, 'no-group');
       else {
         const rules = { ...state.usualRules, topics: [] };
         const record: GroupRecord = { kind: 'define', group, token: this.#nextToken(tenure), rules };
@@ -334,6 +334,10 @@ export class Queues {
 
   #replay({ ticket, group, fromMs }: Extract<QueueEvent, { type: 'replay' }>): void {
     this.#withQueue({ ticket, group }, (queue, tenure) => {
+      if (!queue.exists) {
+        this.#refuse(ticket, 'no-group');
+        return;
+      }
       const record = queue.state.replayRecord(this.#nextToken(tenure), this.#publishedSince(fromMs));
       this.#writeGroup(tenure, queue.state, [record], [], (confirmation, now) => {
         if (confirmation === 'held') {
