@@ -17,6 +17,7 @@ import type { StreamPorts } from '../messages/stream-ports.ts';
 import { countThatFits } from '../response-size.ts';
 import { callerOf } from '../rpc-call.ts';
 import { groupOf, jobView, resultView, settlementsOf } from './jobs.ts';
+import { waitForJobs } from './wait-for-jobs.ts';
 import { work } from './work.ts';
 
 const partSchema = z.object({
@@ -55,7 +56,8 @@ export function queuesService(ports: StreamPorts): ServiceImpl<typeof Queues> {
     async lease({ group, count, waitMs }, context) {
       const caller = callerOf(context, 'queues:work');
       const wait = parseInput(leaseRequestSchema, { count: given(count), waitMs }, 'request');
-      const { jobs } = await queues.lease(caller, groupOf(group), wait);
+      const signal = AbortSignal.any(caller.signal === undefined ? [ports.closing] : [ports.closing, caller.signal]);
+      const jobs = await waitForJobs(queues, { ...caller, signal }, groupOf(group), wait);
       const fitting = countThatFits(
         jobs.map(({ message }) => message),
         context,

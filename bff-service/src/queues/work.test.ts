@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { PassThrough } from 'node:stream';
 import { after, before, test } from 'node:test';
 import { createClient } from '@connectrpc/connect';
@@ -74,4 +75,20 @@ test('an unknown outcome is rejected, instead of settling the job as done', asyn
   const settlements = jobs.map(({ receipt }) => ({ receipt, outcome: 9 }));
   await assert.rejects(queues.settle({ group: 'odd', settlements }), /outcome: found 9, expected/);
   assert.equal((await queues.inspect({ group: 'odd' })).depth, 1n);
+});
+
+test('a worker that waits for jobs gets none when the service stops', { timeout: 15_000 }, async (t) => {
+  const stopping = await startServiceUnderTest(1);
+  t.after(() => stopping.stop());
+  const waiting = Promise.withResolvers<void>();
+  // Like a node without jobs.
+  t.mock.method(stopping.client.queues, 'lease', async ({ signal }) => {
+    waiting.resolve();
+    await once(signal, 'abort');
+    throw signal.reason;
+  });
+  const response = createClient(Queues, stopping.transport()).lease({ group: 'empty', waitMs: 25_000 });
+  await waiting.promise;
+  stopping.close();
+  assert.deepEqual((await response).jobs, []);
 });

@@ -7,6 +7,7 @@ import type { WorkRequest, WorkResponseSchema } from '../generated/grapevine/v1/
 import type { StreamPorts } from '../messages/stream-ports.ts';
 import { ReadAhead } from '../read-ahead.ts';
 import { groupOf, jobView, resultView, settlementsOf } from './jobs.ts';
+import { type EndingCaller, waitForJobs } from './wait-for-jobs.ts';
 
 type Response = MessageInitShape<typeof WorkResponseSchema>;
 
@@ -130,7 +131,7 @@ function allowed(open: number): number {
 
 interface Delivery {
   readonly queues: QueueCalls;
-  readonly worker: Caller & { readonly signal: AbortSignal };
+  readonly worker: EndingCaller;
   readonly group: string;
   readonly credits: Credits;
   readonly heartbeatMs: number;
@@ -144,25 +145,10 @@ async function deliver({ queues, worker, group, credits, heartbeatMs, writer }: 
     if (credits.open === 0) await credits.change(heartbeatMs, signal);
     const count = credits.open;
     const waitMs = Math.min(heartbeatMs, limits.leaseWaitMs);
-    const jobs = count === 0 ? [] : await lease(queues, worker, group, { count, waitMs });
+    const jobs = count === 0 ? [] : await waitForJobs(queues, worker, group, { count, waitMs });
     credits.take(jobs.length);
     if (jobs.length === 0 && !signal.aborted) await writer.write({});
     for (const job of jobs) await writer.write({ job: jobView(job) });
-  }
-}
-
-async function lease(
-  queues: QueueCalls,
-  worker: Delivery['worker'],
-  group: string,
-  wait: { readonly count: number; readonly waitMs: number },
-) {
-  try {
-    return (await queues.lease(worker, group, wait)).jobs;
-  } catch (error) {
-    // The call was ended, because the stream is over.
-    if (worker.signal.aborted) return [];
-    throw error;
   }
 }
 
