@@ -1,9 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { toBinary } from '@bufbuild/protobuf';
-import { createClient } from '@connectrpc/connect';
 import { MessagesListResponseSchema } from './generated/grapevine/v1/messages_pb.ts';
-import { LeaseResponseSchema, Outcome, Queues } from './generated/grapevine/v1/queues_pb.ts';
 import { type ServiceUnderTest, startServiceUnderTest } from './service.fixture.ts';
 
 /** What clients of gRPC accept by default. */
@@ -36,23 +34,6 @@ for (const [direction, start] of [
     assert.deepEqual((direction === 'after' ? pages : pages.reverse()).flat(), numbers);
   });
 }
-
-test('jobs that do not fit into one response by gRPC are left to the next one', async () => {
-  const queues = createClient(Queues, service.transport('gRPC'));
-  const done: number[] = [];
-  while (done.length < count) {
-    const response = await queues.lease({ group: 'large', count: 100 });
-    assert.ok(toBinary(LeaseResponseSchema, response).length < maxBytes);
-    done.push(...response.jobs.map(({ message }) => numberOf(message)));
-    assert.ok(response.jobs.every(({ attempt }) => attempt === 1));
-    const settlements = response.jobs.map(({ receipt }) => ({ receipt, outcome: Outcome.DONE }));
-    await queues.settle({ group: 'large', settlements });
-  }
-  assert.deepEqual(
-    done.sort((a, b) => a - b),
-    numbers,
-  );
-});
 
 test('other protocols have no such limit', async () => {
   const { messages } = await service.messages('connect').list({ topic: 'large', limit: 100 });

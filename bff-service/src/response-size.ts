@@ -1,11 +1,6 @@
 import type { HandlerContext } from '@connectrpc/connect';
+import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type { Message } from '@grapevine/shared/contracts/node-api.ts';
-
-/**
- * Bytes of bodies and headers in one response by gRPC. Generated clients refuse responses of more than 4 MiB unless they are told
- * otherwise. The rest of 100 messages has less than 1 MiB.
- */
-const maxBytes = 3 * 1024 * 1024;
 
 /** Returns how many of the messages, from the first one on, fit into one response: at least one. */
 export function countThatFits(messages: readonly Message[], { protocolName }: HandlerContext): number {
@@ -14,7 +9,7 @@ export function countThatFits(messages: readonly Message[], { protocolName }: Ha
   for (const [index, { body, headers }] of messages.entries()) {
     bytes += Buffer.byteLength(body);
     for (const [name, value] of Object.entries(headers)) bytes += name.length + Buffer.byteLength(value);
-    if (bytes > maxBytes) return Math.max(1, index);
+    if (bytes > limits.responseBytes) return Math.max(1, index);
   }
   return messages.length;
 }

@@ -25,7 +25,11 @@ export interface CallOptions {
   readonly signal?: AbortSignal | undefined;
   /** Retries begin no later than this after the first attempt, in milliseconds. */
   readonly retryForMs: number;
+  /** Whether a response that has begun is received completely in spite of `signal`. */
+  readonly finishesResponse?: boolean;
 }
+
+type Ending = Omit<CallOptions, 'retryForMs'>;
 
 type Reporter = 'calls' | 'subscriptions';
 
@@ -52,7 +56,9 @@ export class Api {
     this.#onConnection = onConnection;
     this.#fetch = fetch;
     if (!ownTransport) {
-      this.services = ServiceApi.forPlatform(this.#base, (...request) => this.#sendAuthorized(...request));
+      this.services = ServiceApi.forPlatform(this.#base, (path, body, signal, post) =>
+        this.#sendAuthorized(path, body, { signal }, post),
+      );
     }
   }
 
@@ -77,7 +83,7 @@ export class Api {
     call?: ServiceCall<Data> | undefined,
   ): Promise<Data> {
     const body = JSON.stringify({ query, variables });
-    const viaGraphql = (): Promise<unknown> => this.#sendAuthorized('/web/graphql', body, options.signal);
+    const viaGraphql = (): Promise<unknown> => this.#sendAuthorized('/web/graphql', body, options);
     const { services } = this;
     const send =
       services === undefined || call === undefined ? viaGraphql : () => services.call(call, options.signal, viaGraphql);
@@ -93,7 +99,7 @@ export class Api {
   /** The response to a POST of JSON. Throws `GrapevineError`. */
   async post(path: string, body: object, options: CallOptions): Promise<unknown> {
     const text = JSON.stringify(body);
-    return this.#retry(() => this.#sendAuthorized(path, text, options.signal), options);
+    return this.#retry(() => this.#sendAuthorized(path, text, options), options);
   }
 
   async #retry(send: () => Promise<unknown>, { signal, retryForMs }: CallOptions): Promise<unknown> {
@@ -117,17 +123,17 @@ export class Api {
   async #sendAuthorized(
     path: string,
     body: string,
-    signal: AbortSignal | undefined,
+    ending: Ending,
     post: Post = (path, request) =>
       this.#fetch.call(undefined, `${this.#base}${path}`, { method: 'POST', ...request } as RequestInit),
   ): Promise<unknown> {
     const token = await this.credentials.token();
     try {
-      return await this.#send(path, body, token, signal, post);
+      return await this.#send(path, body, token, ending, post);
     } catch (error) {
       const isRefused = error instanceof GrapevineError && ['UNAUTHENTICATED', 'REVOKED'].includes(error.code);
       if (!isRefused || !(await this.credentials.replace(token))) throw error;
-      return this.#send(path, body, await this.credentials.token(), signal, post);
+      return this.#send(path, body, await this.credentials.token(), ending, post);
     }
   }
 
@@ -135,7 +141,7 @@ export class Api {
     path: string,
     body: string,
     token: string,
-    signal: AbortSignal | undefined,
+    { signal, finishesResponse = false }: Ending,
     post: Post,
   ): Promise<unknown> {
     throwIfAborted(signal);
@@ -150,6 +156,7 @@ export class Api {
         accept: 'application/json',
       };
       const response = await post(path, { headers, body, signal: controller.signal });
+      if (finishesResponse) signal?.removeEventListener('abort', abort);
       const result: unknown = await response.json().catch(() => undefined);
       const [error] = (result as { errors?: readonly unknown[] } | undefined)?.errors ?? [];
       if (response.ok && result !== undefined && !isRetryableError(error)) return result;

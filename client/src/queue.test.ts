@@ -40,6 +40,28 @@ test('hands back jobs that arrive after the end', async () => {
   assert.deepEqual(calls[1]?.body.settlements, [{ receipt: '1', outcome: 'OUTCOME_RELEASE' }]);
 });
 
+test('receives the rest of a response that has begun, to hand back its jobs', async (t) => {
+  t.mock.timers.enable({ apis: ['setTimeout', 'Date'] });
+  const stop = new AbortController();
+  const settled: unknown[] = [];
+  const post = async (url: string | URL | Request, init?: RequestInit): Promise<Response> => {
+    if (String(url).endsWith('Settle')) {
+      settled.push(...JSON.parse(String(init?.body)).settlements);
+      return Response.json({ results: [] });
+    }
+    const json = async () => {
+      stop.abort();
+      t.mock.timers.tick(5_000);
+      init?.signal?.throwIfAborted();
+      return { jobs: [jobOf(1)] };
+    };
+    return Object.assign(new Response(), { json });
+  };
+  const queue = connect({ url: 'http://gateway.invalid', token: 'token', fetch: post }).queue('invoices');
+  await queue.work(() => assert.fail('no job starts after the end'), { signal: stop.signal });
+  assert.deepEqual(settled, [{ receipt: '1', outcome: 'OUTCOME_RELEASE' }]);
+});
+
 test('reports what became of each job, with the delay that it asks for', async () => {
   const stop = new AbortController();
   const settled: Record<string, unknown>[] = [];
@@ -86,6 +108,9 @@ test('a failure that cannot be reported as it is affects no other job', async ()
     () => new RetryLater('in two days', 2 * 86_400_000),
     () => Object.assign(new Error(), { message: { code: 7 } }),
     () => new AggregateError([new Error('refused')]),
+    () => Object.create(null),
+    () => ({ code: 5, message: 'not an Error' }),
+    () => new TypeError('fetch failed', { cause: new Error('connect ECONNREFUSED') }),
   ];
   let leased = 0;
   const queue = queueWith(async ({ method, body }) => {
@@ -110,8 +135,11 @@ test('a failure that cannot be reported as it is affects no other job', async ()
       ['a time that has passed', 0],
       [`${day}, found NaN.`, undefined],
       [`${day}, found 172800000.`, undefined],
-      ['[object Object]', undefined],
-      ['AggregateError', undefined],
+      ['Error', undefined],
+      ['AggregateError: refused', undefined],
+      ['an object without a message', undefined],
+      ['not an Error', undefined],
+      ['fetch failed: connect ECONNREFUSED', undefined],
     ],
   );
 });

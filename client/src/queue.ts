@@ -260,7 +260,7 @@ class Worker {
     signal.addEventListener('abort', end);
     try {
       const body = { group: this.#group, count, waitMs };
-      const options = { signal: call.signal, retryForMs: Number.POSITIVE_INFINITY };
+      const options = { signal: call.signal, retryForMs: Number.POSITIVE_INFINITY, finishesResponse: true };
       const { jobs } = (await this.#api.post('/grapevine.v1.Queues/Lease', body, options)) as { jobs: JobData[] };
       if (signal.aborted) await this.#release(jobs);
       else for (const job of jobs) void this.#process(job);
@@ -384,7 +384,16 @@ function msOf(time: Date): number {
 
 /** Why a job failed. The server refuses half characters, and with them the settlements of other jobs in the same call. */
 function reasonFor(error: unknown): string {
-  // Errors of several connections have no message.
-  const text = String(error instanceof Error ? error.message || error.name : error);
+  // The message of `fetch` says nothing without its cause.
+  const cause = error instanceof AggregateError ? error.errors[0] : error instanceof Error ? error.cause : undefined;
+  const text = cause === undefined ? textOf(error) : `${textOf(error)}: ${textOf(cause)}`;
   return text.slice(0, maxReasonLength).replace(/[\uD800-\uDFFF]/gu, '\uFFFD');
+}
+
+/** Anything can be thrown, and some objects cannot be converted to a text. */
+function textOf(thrown: unknown): string {
+  if (typeof thrown !== 'object' || thrown === null) return String(thrown);
+  const { message, name } = thrown as Readonly<Record<string, unknown>>;
+  const text = [message, name].find((one): one is string => typeof one === 'string' && one !== '');
+  return text ?? 'an object without a message';
 }

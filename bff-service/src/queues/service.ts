@@ -14,7 +14,6 @@ import { z } from 'zod';
 import type { GroupSchema, InspectResponseSchema, Queues } from '../generated/grapevine/v1/queues_pb.ts';
 import { given } from '../given.ts';
 import type { StreamPorts } from '../messages/stream-ports.ts';
-import { countThatFits } from '../response-size.ts';
 import { callerOf } from '../rpc-call.ts';
 import { groupOf, jobView, resultView, settlementsOf } from './jobs.ts';
 import { waitForJobs } from './wait-for-jobs.ts';
@@ -56,18 +55,8 @@ export function queuesService(ports: StreamPorts): ServiceImpl<typeof Queues> {
     async lease({ group, count, waitMs }, context) {
       const caller = callerOf(context, 'queues:work');
       const wait = parseInput(leaseRequestSchema, { count: given(count), waitMs }, 'request');
-      const signal = AbortSignal.any(caller.signal === undefined ? [ports.closing] : [ports.closing, caller.signal]);
-      const jobs = await waitForJobs(queues, { ...caller, signal }, groupOf(group), wait);
-      const fitting = countThatFits(
-        jobs.map(({ message }) => message),
-        context,
-      );
-      if (fitting < jobs.length) {
-        const settlements = jobs.slice(fitting).map(({ receipt }) => ({ receipt, outcome: 'release' as const }));
-        // Without it, they are delivered again when their leases end.
-        await queues.settle(caller, group, { settlements }).catch(() => undefined);
-      }
-      return { jobs: jobs.slice(0, fitting).map(jobView) };
+      const jobs = await waitForJobs(ports, caller, groupOf(group), wait);
+      return { jobs: jobs.map(jobView) };
     },
     async settle({ group, settlements }, context) {
       const caller = callerOf(context, 'queues:work');

@@ -1,21 +1,41 @@
 import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
-import type { QueueCalls } from '@grapevine/shared/cluster-client/queue-calls.ts';
 import type { Job, LeaseRequestInput } from '@grapevine/shared/contracts/queue-api.ts';
+import type { StreamPorts } from '../messages/stream-ports.ts';
 
-/** A caller whose signal is also aborted when the service stops. */
-export type EndingCaller = Caller & { readonly signal: AbortSignal };
+/** If there are jobs, a node responds within this time, in milliseconds. */
+const jobsWithinMs = 1_000;
 
-/** Leases jobs. Returns none as soon as the worker's signal is aborted, so that waiting workers do not delay a stop. */
+/**
+ * Leases jobs. Returns none if the worker has left or the service stops meanwhile. Jobs that are on their way by then are handed back: otherwise
+ * they would wait until their leases end, which counts as a failed attempt.
+ */
 export async function waitForJobs(
-  queues: QueueCalls,
-  worker: EndingCaller,
+  { cluster: { queues }, clock, closing }: StreamPorts,
+  worker: Caller,
   group: string,
   wait: LeaseRequestInput,
 ): Promise<readonly Job[]> {
+  const ends = worker.signal === undefined ? [closing] : [closing, worker.signal];
+  const hasEnded = (): boolean => ends.some(({ aborted }) => aborted);
+  if (hasEnded()) return [];
+  const call = new AbortController();
+  const abortAtMs = clock.monotonicMs() + jobsWithinMs;
+  let timer: NodeJS.Timeout | undefined;
+  const abortSoon = (): void => {
+    timer ??= setTimeout(() => call.abort(), Math.max(0, abortAtMs - clock.monotonicMs()));
+  };
+  for (const end of ends) end.addEventListener('abort', abortSoon);
   try {
-    return (await queues.lease(worker, group, wait)).jobs;
+    const { jobs } = await queues.lease({ ...worker, signal: call.signal }, group, wait);
+    if (!hasEnded() || jobs.length === 0) return jobs;
+    const settlements = jobs.map(({ receipt }) => ({ receipt, outcome: 'release' }) as const);
+    await queues.settle({ ...worker, signal: undefined, deadlineMs: undefined }, group, { settlements });
+    return [];
   } catch (error) {
-    if (worker.signal.aborted) return [];
+    if (hasEnded()) return [];
     throw error;
+  } finally {
+    clearTimeout(timer);
+    for (const end of ends) end.removeEventListener('abort', abortSoon);
   }
 }

@@ -2,8 +2,10 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { PassThrough } from 'node:stream';
 import { after, before, test } from 'node:test';
+import { setTimeout as pause } from 'node:timers/promises';
 import { createClient } from '@connectrpc/connect';
 import { timeLeftHeader } from '@grapevine/shared/contracts/headers.ts';
+import { until } from '@grapevine/test/fixtures/until.ts';
 import { Outcome, Queues, SettlementResult } from '../generated/grapevine/v1/queues_pb.ts';
 import { type ServiceUnderTest, startServiceUnderTest } from '../service.fixture.ts';
 
@@ -92,3 +94,51 @@ test('a worker that waits for jobs gets none when the service stops', { timeout:
   stopping.close();
   assert.deepEqual((await response).jobs, []);
 });
+
+test('a stream ends as soon as the service stops, also without credits', { timeout: 15_000 }, async (t) => {
+  const stopping = await startServiceUnderTest(1);
+  t.after(() => stopping.stop());
+  const requests = new PassThrough({ objectMode: true });
+  requests.write({ group: 'idle' });
+  const read = async () => {
+    for await (const _ of createClient(Queues, stopping.transport('gRPC')).work(requests)) stopping.close();
+  };
+  await assert.rejects(read(), /This instance is stopping/);
+});
+
+const ends = {
+  'the client ends its stream': async (queues, whenLeased) => {
+    const requests = new PassThrough({ objectMode: true });
+    requests.write({ group: 'left', credits: 2 });
+    void whenLeased.then(() => requests.end());
+    for await (const { job } of queues.work(requests)) assert.equal(job, undefined);
+  },
+  'the client cancels its call': async (queues, whenLeased) => {
+    const cancel = new AbortController();
+    void whenLeased.then(() => cancel.abort());
+    await assert.rejects(queues.lease({ group: 'left', count: 2 }, { signal: cancel.signal }), /aborted/);
+  },
+  'the service stops': async (queues, whenLeased, stop) => {
+    void whenLeased.then(stop);
+    assert.deepEqual((await queues.lease({ group: 'left', count: 2 })).jobs, []);
+  },
+};
+for (const [end, run] of Object.entries(ends)) {
+  test(`jobs on their way are handed back if ${end}`, async (t) => {
+    const own = await startServiceUnderTest(1);
+    t.after(() => own.stop());
+    for (const body of ['a', 'b']) await own.messages().publish({ message: { topic: 'left', body } });
+    const leased = Promise.withResolvers<void>();
+    const { lease } = own.client.queues;
+    // The node has granted the jobs, and its response is slow.
+    t.mock.method(own.client.queues, 'lease', async (caller, ...rest) => {
+      const response = await lease.call(own.client.queues, caller, ...rest);
+      leased.resolve();
+      await pause(200, undefined, { signal: caller.signal });
+      return response;
+    });
+    const queues = createClient(Queues, own.transport('gRPC'));
+    await run(queues, leased.promise, () => own.close());
+    await until('no job is in flight', async () => (await queues.inspect({ group: 'left' })).inFlight === 0);
+  });
+}

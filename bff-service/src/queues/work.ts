@@ -1,13 +1,12 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
-import type { QueueCalls } from '@grapevine/shared/cluster-client/queue-calls.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { WorkRequest, WorkResponseSchema } from '../generated/grapevine/v1/queues_pb.ts';
 import type { StreamPorts } from '../messages/stream-ports.ts';
 import { ReadAhead } from '../read-ahead.ts';
 import { groupOf, jobView, resultView, settlementsOf } from './jobs.ts';
-import { type EndingCaller, waitForJobs } from './wait-for-jobs.ts';
+import { waitForJobs } from './wait-for-jobs.ts';
 
 type Response = MessageInitShape<typeof WorkResponseSchema>;
 
@@ -18,10 +17,12 @@ type Response = MessageInitShape<typeof WorkResponseSchema>;
  * `UNAVAILABLE` when the service stops.
  */
 export async function* work(
-  { cluster: { queues }, closing, heartbeatMs }: StreamPorts,
+  ports: StreamPorts,
   caller: Caller,
   requests: AsyncIterable<WorkRequest>,
 ): AsyncGenerator<Response, void, undefined> {
+  const { closing } = ports;
+  const { queues } = ports.cluster;
   const { readable, writable } = new TransformStream<Response, Response>();
   const writer = writable.getWriter();
   const ended = new AbortController();
@@ -35,6 +36,9 @@ export async function* work(
     maxSize: limits.leasedJobs,
     sizeOf: ({ settlements }) => settlements.length,
   });
+  const stopReading = (): void => incoming.stop();
+  worker.signal.addEventListener('abort', stopReading);
+  if (closing.aborted) stopReading();
   const receive = async (): Promise<void> => {
     let group: string | undefined;
     let delivering: Promise<void> | undefined;
@@ -48,7 +52,7 @@ export async function* work(
       // Without open credits, no other call is waiting for jobs.
       const count = credits.open === 0 && settlements.length > 0 ? allowed(granted) : 0;
       credits.add(granted - count);
-      delivering ??= deliver({ queues, worker, group, credits, heartbeatMs, writer });
+      delivering ??= deliver(ports, { worker, group, credits, writer });
       // The end of the loop reports its error.
       delivering.catch((error: unknown) => writer.abort(error).catch(() => undefined));
       if (settlements.length === 0) continue;
@@ -71,7 +75,6 @@ export async function* work(
     if (closing.aborted) throw new GrapevineError('UNAVAILABLE', 'This instance is stopping. Open the stream again.');
   } finally {
     ended.abort();
-    incoming.stop();
   }
 }
 
@@ -130,22 +133,21 @@ function allowed(open: number): number {
 }
 
 interface Delivery {
-  readonly queues: QueueCalls;
-  readonly worker: EndingCaller;
+  readonly worker: Caller & { readonly signal: AbortSignal };
   readonly group: string;
   readonly credits: Credits;
-  readonly heartbeatMs: number;
   readonly writer: WritableStreamDefaultWriter<Response>;
 }
 
-async function deliver({ queues, worker, group, credits, heartbeatMs, writer }: Delivery): Promise<void> {
+async function deliver(ports: StreamPorts, { worker, group, credits, writer }: Delivery): Promise<void> {
+  const { heartbeatMs } = ports;
   const { signal } = worker;
   await writer.write({});
   while (!signal.aborted) {
     if (credits.open === 0) await credits.change(heartbeatMs, signal);
     const count = credits.open;
     const waitMs = Math.min(heartbeatMs, limits.leaseWaitMs);
-    const jobs = count === 0 ? [] : await waitForJobs(queues, worker, group, { count, waitMs });
+    const jobs = count === 0 ? [] : await waitForJobs(ports, worker, group, { count, waitMs });
     credits.take(jobs.length);
     if (jobs.length === 0 && !signal.aborted) await writer.write({});
     for (const job of jobs) await writer.write({ job: jobView(job) });

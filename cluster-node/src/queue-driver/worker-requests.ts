@@ -15,34 +15,25 @@ import type {
 import { deadLetterTopic, jobKeyOf, runHeader } from '@grapevine/shared/contracts/queue-headers.ts';
 import { definedOnly } from '@grapevine/shared/defined-only.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { isArchiveFailure } from '../archive/archive-failure.ts';
 import type { ClosedLogs } from '../closed-logs/closed-logs.ts';
 import type { Delivery, Outcome } from '../queues/events.ts';
-import type { Place } from '../queues/records.ts';
 import { preferredOwner, slotOf } from '../queues/slots.ts';
 import type { VoteResponse } from '../queues/voter.ts';
-import { DataDamage } from '../store/damage.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import { messageJson } from '../views/message-json.ts';
-import { type CompleteEntry, isComplete, type StoredEntry } from '../views/stored-entry.ts';
-import type { Views } from '../views/views.ts';
+import type { CompleteEntry } from '../views/stored-entry.ts';
 import { isReplaced } from './gone-messages.ts';
 import { GroupReports } from './group-reports.ts';
+import { type Found, JobMessages, type JobMessagesParts } from './job-messages.ts';
 import type { QueueDriver, QueueNode, QueueRequest, QueueResponse } from './queue-driver.ts';
 import type { GroupFilter, LeaseWait, QueueService } from './queue-service.ts';
 import { fencingToken, parseReceipt, receiptText } from './receipts.ts';
-import type { RecentMessages } from './recent-messages.ts';
 import { SettlementBatches } from './settlement-batches.ts';
 import type { VoteQuestion } from './voters.ts';
 
-export interface WorkerRequestsParts {
+export interface WorkerRequestsParts extends JobMessagesParts {
   readonly driver: QueueDriver;
   readonly node: Pick<QueueNode, 'bodies' | 'members' | 'suspect'>;
-  readonly views: Pick<Views, 'entry'>;
-  /** Messages that need not be read from the disk. */
-  readonly recent: Pick<RecentMessages, 'take'>;
-  /** Whether the erasure of a message was requested. */
-  readonly isErased: (id: string) => boolean;
   readonly closedLogs: Pick<ClosedLogs, 'summarise'>;
   /** Everything that is flushed. */
   readonly store: KeyValueReader;
@@ -62,14 +53,13 @@ const confirmationMs = 8_000;
 /** When a damaged message is delivered once more. Repairs take less. */
 const delayMs = 5_000;
 
-/** What is on disk in the place of a message; undefined if it was erased. */
-type Found<Entry extends StoredEntry> = Entry | 'damaged' | undefined;
 type Refused = Extract<QueueResponse, { type: 'refused' }>;
 
 /** Serves the requests of workers at this node. */
 export class WorkerRequests implements QueueService {
   readonly #parts: WorkerRequestsParts;
   readonly #reports: GroupReports;
+  readonly #messages: JobMessages;
   readonly #stop = new AbortController();
   readonly #settlements = new SettlementBatches(async (group, settlements) => {
     const response = await this.#confirmed({ type: 'settle', group, settlements });
@@ -79,6 +69,7 @@ export class WorkerRequests implements QueueService {
   constructor(parts: WorkerRequestsParts) {
     this.#parts = parts;
     this.#reports = new GroupReports(parts);
+    this.#messages = new JobMessages(parts);
   }
 
   async topicsOf(group: string): Promise<readonly string[]> {
@@ -99,14 +90,14 @@ export class WorkerRequests implements QueueService {
       const request = (): QueueRequest => ({ type: 'lease', group, count, timeoutMs: leftMs() });
       const response = await this.#request(request, waitMs, signals);
       const deliveries = response.type === 'leased' ? response.deliveries : [];
-      const stored = await this.#read(group, deliveries);
+      const topics = this.#parts.driver.queues.state(group)?.rules.topics ?? [];
+      const stored = await this.#messages.read(topics, deliveries);
+      const fitting = signal.aborted ? 0 : stored.length;
+      this.#release(group, deliveries.slice(fitting));
       const jobs = deliveries
+        .slice(0, fitting)
         .map((delivery, i) => this.#jobOf(group, delivery, stored[i]))
         .filter((job) => job !== undefined);
-      if (jobs.length > 0 && signal.aborted) {
-        this.#release(group, jobs);
-        return { jobs: [] };
-      }
       if (jobs.length > 0 || leftMs() === 0 || signals.some(({ aborted }) => aborted)) return { jobs };
     }
   }
@@ -162,11 +153,10 @@ export class WorkerRequests implements QueueService {
     this.#stop.abort();
   }
 
-  /** The worker has disconnected meanwhile, so another one gets the jobs. */
-  #release(group: string, jobs: readonly Job[]): void {
-    const settlements = jobs.map(
-      ({ receipt }) => ({ receipt: parseReceipt(receipt), outcome: { kind: 'release' } }) as const,
-    );
+  /** The worker has disconnected meanwhile, or its response has no room for these jobs. They go to the next request. */
+  #release(group: string, deliveries: readonly Delivery[]): void {
+    if (deliveries.length === 0) return;
+    const settlements = deliveries.map((receipt) => ({ receipt, outcome: { kind: 'release' } }) as const);
     void this.#parts.driver.request({ type: 'settle', group, settlements });
   }
 
@@ -254,38 +244,6 @@ export class WorkerRequests implements QueueService {
     const job = { message, receipt: receiptText(delivery), fencingToken: fencingToken(token), attempt, leaseMs };
     return idempotencyKey === undefined ? job : { ...job, idempotencyKey };
   }
-
-  async #read(group: string, places: readonly Place[]): Promise<readonly Found<CompleteEntry>[]> {
-    const topics = this.#parts.driver.queues.state(group)?.rules.topics ?? [];
-    const found = places.map((place) => this.#find(topics, place));
-    return found.every(isHere) ? found : Promise.all(found.map((one) => (isHere(one) ? one : this.#complete(one))));
-  }
-
-  #find(topics: readonly string[], place: Place): Found<StoredEntry> {
-    const recent = this.#parts.recent.take(topics, place);
-    if (recent !== undefined) return this.#parts.isErased(recent.id) ? undefined : recent;
-    const { origin, seq } = place;
-    try {
-      return this.#parts.views.entry(origin, seq);
-    } catch (error) {
-      return this.#damaged(error);
-    }
-  }
-
-  /** Fetches the body from the archive. */
-  async #complete(stored: StoredEntry): Promise<Found<CompleteEntry>> {
-    try {
-      return (await this.#parts.node.bodies.complete([stored]))[0];
-    } catch (error) {
-      return isArchiveFailure(error) ? 'damaged' : this.#damaged(error);
-    }
-  }
-
-  #damaged(error: unknown): 'damaged' {
-    if (!(error instanceof DataDamage)) throw error;
-    this.#parts.node.suspect(error);
-    return 'damaged';
-  }
 }
 
 /** The message as its worker gets it. `runMs`: the time of this run, if it is repeated. */
@@ -294,11 +252,6 @@ function jobMessage(stored: CompleteEntry, runMs: number | undefined): Message {
   const key = jobKeyOf(message) ?? null;
   if (runMs === undefined) return key === message.key ? message : { ...message, key };
   return { ...message, key, headers: { ...message.headers, [runHeader]: new Date(runMs).toISOString() } };
-}
-
-/** Whether nothing has to be fetched from the archive. */
-function isHere(found: Found<StoredEntry>): found is Found<CompleteEntry> {
-  return found === undefined || found === 'damaged' || isComplete(found);
 }
 
 function outcomeOf(settlement: SettleRequest['settlements'][number]): Outcome {

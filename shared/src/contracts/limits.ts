@@ -15,8 +15,13 @@ export const limits = {
   waitMs: 30_000,
   /** Longest wait of a worker for jobs, in milliseconds: the gateway expects a response within 30 s. */
   leaseWaitMs: 25_000,
-  /** Jobs in one request of a worker: with full-size bodies, a response stays below 26 MiB. */
+  /** Jobs in one request of a worker: more would hardly save time. */
   leasedJobs: 100,
+  /**
+   * Bytes of bodies and headers in the jobs of one response, and in a page by gRPC. Generated clients refuse responses of more than 4 MiB unless they are
+   * told otherwise. The rest of 100 messages has less than 1 MiB.
+   */
+  responseBytes: 3 * 1024 * 1024,
   /** Topics that one group reads. */
   groupTopics: 16,
   /** Messages that the workers of a group can have at the same time. A crash of the owner repeats them. */

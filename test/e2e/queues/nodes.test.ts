@@ -75,6 +75,20 @@ describe('work queues', () => {
     assert.deepEqual(await lease('invoices', 1, 0), []);
   });
 
+  it('return at most 3 MiB at a time, and leave the other jobs for the next request', async () => {
+    const numbers = Array.from({ length: 20 }, (_, i) => i);
+    for (const i of numbers) {
+      await cluster.client.publish(caller, { messages: [{ topic: 'scans', body: `${i}`.padEnd(250_000) }], acks: 3 });
+    }
+    const [first, second] = [await lease('scans', 100), await lease('scans', 100)];
+    assert.deepEqual([first.length, second.length], [12, 8]);
+    assert.deepEqual(
+      [...first, ...second].map(({ message, attempt }) => [Number(message.body), attempt]),
+      numbers.map((i) => [i, 1]),
+    );
+    await settle('scans', [...first, ...second]);
+  });
+
   it('wait for new messages', async () => {
     const waiting = lease('mail');
     await publish('mail', 'hello');

@@ -1,0 +1,80 @@
+import { limits } from '@grapevine/shared/contracts/limits.ts';
+import { isArchiveFailure } from '../archive/archive-failure.ts';
+import type { Place } from '../queues/records.ts';
+import { DataDamage } from '../store/damage.ts';
+import { type CompleteEntry, isComplete, type StoredEntry } from '../views/stored-entry.ts';
+import type { Views } from '../views/views.ts';
+import type { QueueNode } from './queue-driver.ts';
+import type { RecentMessages } from './recent-messages.ts';
+
+export interface JobMessagesParts {
+  readonly node: Pick<QueueNode, 'bodies' | 'suspect'>;
+  readonly views: Pick<Views, 'entry'>;
+  /** Messages that need not be read from the disk. */
+  readonly recent: Pick<RecentMessages, 'take'>;
+  /** Whether the erasure of a message was requested. */
+  readonly isErased: (id: string) => boolean;
+}
+
+/** What is on disk in the place of a message; undefined if it was erased. */
+export type Found<Entry extends StoredEntry> = Entry | 'damaged' | undefined;
+
+/** Reads the messages that are being delivered: from memory, the disk or the archive. */
+export class JobMessages {
+  readonly #parts: JobMessagesParts;
+
+  constructor(parts: JobMessagesParts) {
+    this.#parts = parts;
+  }
+
+  /** Returns as many of the messages, from the first one on, as fit into one response: at least one. */
+  async read(topics: readonly string[], places: readonly Place[]): Promise<readonly Found<CompleteEntry>[]> {
+    const found: Found<StoredEntry>[] = [];
+    let bytes = 0;
+    for (const place of places) {
+      const one = this.#find(topics, place);
+      if (typeof one === 'object') bytes += bytesOf(one);
+      if (bytes > limits.responseBytes && found.length > 0) break;
+      found.push(one);
+    }
+    return found.every(isHere) ? found : Promise.all(found.map((one) => (isHere(one) ? one : this.#complete(one))));
+  }
+
+  #find(topics: readonly string[], place: Place): Found<StoredEntry> {
+    const recent = this.#parts.recent.take(topics, place);
+    if (recent !== undefined) return this.#parts.isErased(recent.id) ? undefined : recent;
+    const { origin, seq } = place;
+    try {
+      return this.#parts.views.entry(origin, seq);
+    } catch (error) {
+      return this.#damaged(error);
+    }
+  }
+
+  /** Fetches the body from the archive. */
+  async #complete(stored: StoredEntry): Promise<Found<CompleteEntry>> {
+    try {
+      return (await this.#parts.node.bodies.complete([stored]))[0];
+    } catch (error) {
+      return isArchiveFailure(error) ? 'damaged' : this.#damaged(error);
+    }
+  }
+
+  #damaged(error: unknown): 'damaged' {
+    if (!(error instanceof DataDamage)) throw error;
+    this.#parts.node.suspect(error);
+    return 'damaged';
+  }
+}
+
+/** The size of the body and the headers. */
+function bytesOf({ entry }: StoredEntry): number {
+  let bytes = entry.body === undefined ? entry.bodyLength : entry.body.length;
+  for (const name in entry.headers) bytes += name.length + Buffer.byteLength(entry.headers[name] ?? '');
+  return bytes;
+}
+
+/** Whether nothing has to be fetched from the archive. */
+function isHere(found: Found<StoredEntry>): found is Found<CompleteEntry> {
+  return found === undefined || found === 'damaged' || isComplete(found);
+}
