@@ -2,11 +2,11 @@ import type { IncomingHttpHeaders } from 'node:http';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { EdgeResponse, RequestContext } from '../request-context.ts';
 import type { ResponseReader, ResponseStream } from '../upstream-response.ts';
-import { returnedHeaders } from '../upstreams/forwarded-headers.ts';
 import { grpcTrailers } from './grpc-error.ts';
 import { grpcStatusOf } from './grpc-status.ts';
 import { lastMessage } from './last-message.ts';
 import { MessageBoundary } from './message-boundary.ts';
+import { returnedTrailers } from './returned-trailers.ts';
 import type { RpcProtocol } from './rpc-protocol.ts';
 
 /**
@@ -46,7 +46,7 @@ export class CallStream implements ResponseReader {
       this.#response.end();
     } else {
       this.#context.grpcStatus = grpcStatusOf(trailers);
-      this.#response.endWithTrailers(returnedHeaders(trailers, []));
+      this.#response.endWithTrailers(returnedTrailers(trailers));
     }
   }
 

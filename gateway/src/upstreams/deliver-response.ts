@@ -4,6 +4,7 @@ import { oneWriteBytes } from '@grapevine/shared/http/one-write.ts';
 import type { EdgeRequest, EdgeResponse } from '../request-context.ts';
 import { CallStream } from '../rpc/call-stream.ts';
 import { grpcStatusOf } from '../rpc/grpc-status.ts';
+import { returnedTrailers } from '../rpc/returned-trailers.ts';
 import { rpcProtocolOf } from '../rpc/rpc-protocol.ts';
 import type { ResponseStream, UpstreamResponse } from '../upstream-response.ts';
 import { isEventStream } from './attempt.ts';
@@ -51,7 +52,7 @@ function deliverWhole(
   if (trailers !== undefined) {
     writeHead(response, status, headers);
     if (body.length > 0) response.write(body);
-    response.endWithTrailers(returnedHeaders(trailers, []));
+    response.endWithTrailers(returnedTrailers(trailers));
     return;
   }
   if (status !== 204 && status !== 304 && method !== 'HEAD' && received['content-length'] === undefined) {
