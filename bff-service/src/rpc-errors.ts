@@ -2,6 +2,7 @@ import { create } from '@bufbuild/protobuf';
 import { Code, ConnectError } from '@connectrpc/connect';
 import { catalogue, type ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
 import { GrapevineError, toGrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { errorHeaders } from '@grapevine/shared/errors/problem.ts';
 import { type ErrorDetail, ErrorDetailSchema } from './generated/grapevine/v1/error_pb.ts';
 
 /** Codes for which the HTTP status alone would say too little or the wrong thing. */
@@ -61,8 +62,7 @@ export function connectErrorOf(thrown: unknown, requestId?: string): ConnectErro
   const error = toGrapevineError(thrown);
   const code = codes[error.code] ?? codesByStatus[error.status] ?? Code.Internal;
   const details = [{ desc: ErrorDetailSchema, value: errorDetail(error, requestId) }];
-  const metadata = error.retryAfterSeconds === undefined ? {} : { 'retry-after': String(error.retryAfterSeconds) };
-  return new ConnectError(error.message, code, metadata, details, error);
+  return new ConnectError(error.message, code, errorHeaders(error), details, error);
 }
 
 /** Adds details and a cause of the catalogue to an error of a protocol, unless it has them already. */

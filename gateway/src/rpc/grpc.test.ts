@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
+import { partialFailureHeader } from '@grapevine/shared/contracts/headers.ts';
 import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { status } from '@grpc/grpc-js';
@@ -175,6 +176,17 @@ test('the access log and the metrics contain the status of the call', async () =
   await until('it was logged', () => gateway.logs.some(({ grpcStatus }) => grpcStatus === '14'));
   const metrics = await (await fetch(`${gateway.adminUrl}/metrics`)).text();
   assert.match(metrics, /request_seconds_count\{[^}]*rpc[^}]*5xx[^}]*\} 1/);
+});
+
+test('calls that fail only because work queues lack their voters do not open the breaker', async () => {
+  const metadata = trailersOf({ [partialFailureHeader]: '1' });
+  upstream.respondWith((call) => call.emit('error', { code: status.UNAVAILABLE, details: 'no quorum', metadata }));
+  for (let count = 0; count < 40; count++) {
+    const call = client.call({ authorization });
+    call.stream.end();
+    const { details, metadata: received } = await call.status;
+    assert.deepEqual([details, received.get(partialFailureHeader)], ['no quorum', []]);
+  }
 });
 
 test('when the gateway stops, calls end with a status that lets clients continue elsewhere', async () => {

@@ -1,5 +1,11 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import { costHeader, gatewayCacheHeader, identityHeader, timeLeftHeader } from '@grapevine/shared/contracts/headers.ts';
+import {
+  costHeader,
+  gatewayCacheHeader,
+  identityHeader,
+  partialFailureHeader,
+  timeLeftHeader,
+} from '@grapevine/shared/contracts/headers.ts';
 import { requestIdHeader } from '@grapevine/shared/http/problem-handler.ts';
 import { traceparentHeader, tracestateHeader } from '@grapevine/shared/tracing/traceparent.ts';
 import { withoutBearer } from '../auth/bearer-subprotocol.ts';
@@ -70,6 +76,7 @@ const notReturned = new Set([
   'connection',
   gatewayCacheHeader,
   costHeader,
+  partialFailureHeader,
   'http2-settings',
   'keep-alive',
   'proxy-authenticate',

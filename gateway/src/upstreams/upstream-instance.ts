@@ -1,4 +1,5 @@
 import type { Clock } from '@grapevine/shared/clock.ts';
+import { partialFailureHeader } from '@grapevine/shared/contracts/headers.ts';
 import { guardedLookup } from '@grapevine/shared/http/forbidden-target.ts';
 import { HostWatch } from '@grapevine/shared/http/host-watch.ts';
 import type { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
@@ -152,7 +153,7 @@ export class UpstreamInstance implements AttemptOwner {
 
   onResponse(response: UpstreamResponse, startedMs: number): void {
     const nowMs = this.#clock.monotonicMs();
-    if (outcomeOf(response) >= 500) {
+    if (outcomeOf(response) >= 500 && !isPartialFailure(response)) {
       this.#recordFailure(nowMs);
       return;
     }
@@ -233,4 +234,8 @@ export function breakerOpen(resetMs: number): RequestNotSent {
 export function overloaded(): RequestNotSent {
   const message = 'Too many requests are open at the service behind the gateway.';
   return new RequestNotSent('other-instance', 'OVERLOADED', message, { retryAfterSeconds: 1 });
+}
+
+function isPartialFailure({ headers, trailers }: UpstreamResponse): boolean {
+  return (headers[partialFailureHeader] ?? trailers?.[partialFailureHeader]) !== undefined;
 }

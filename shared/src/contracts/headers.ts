@@ -22,6 +22,12 @@ export const timeLeftHeader = 'grapevine-time-left';
 export const costHeader = 'grapevine-cost';
 
 /**
+ * Marks an error that affects only a part of an API and that every instance would return, such as `NO_QUORUM`. The gateway's breaker does not
+ * count it, because it would reject all other requests too.
+ */
+export const partialFailureHeader = 'grapevine-partial-failure';
+
+/**
  * How the gateway may cache a response. It replaces `Cache-Control` and `Expires`, which then apply only to other caches (RFC 9213).
  * The gateway removes it from the response.
  */

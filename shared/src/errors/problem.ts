@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { partialFailureHeader } from '../contracts/headers.ts';
 import { catalogue, isErrorCode } from './catalogue.ts';
 import { GrapevineError } from './grapevine-error.ts';
 
@@ -31,8 +32,14 @@ export function problemOf(error: GrapevineError, requestId?: string): Problem {
 
 /** Response headers that belong to the problem document. */
 export function problemHeaders(error: GrapevineError): Record<string, string> {
-  const headers: Record<string, string> = { 'content-type': problemContentType, 'cache-control': 'no-store' };
-  if (error.retryAfterSeconds !== undefined) headers['retry-after'] = String(error.retryAfterSeconds);
+  return { 'content-type': problemContentType, 'cache-control': 'no-store', ...errorHeaders(error) };
+}
+
+/** Response headers that belong to an error, in whatever format it is sent. */
+export function errorHeaders({ code, retryAfterSeconds }: GrapevineError): Record<string, string> {
+  const headers: Record<string, string> = {};
+  if (retryAfterSeconds !== undefined) headers['retry-after'] = String(retryAfterSeconds);
+  if (code === 'NO_QUORUM') headers[partialFailureHeader] = '1';
   return headers;
 }
 
