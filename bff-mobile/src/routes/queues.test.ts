@@ -74,7 +74,12 @@ test('dead letters return to their topics as they were, with the key only for th
       {
         body: 'pay',
         key: undefined,
-        headers: { colour: 'red', 'grapevine-group': 'refunds', 'grapevine-job-key': 'k' },
+        headers: {
+          colour: 'red',
+          'grapevine-group': 'refunds',
+          'grapevine-job-key': 'k',
+          'grapevine-job-author': messages[0].author,
+        },
       },
     ],
   );

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { fakeGateway, runCommand, sendJson } from './command.fixture.ts';
 
-const ids = ['a', 'b', 'c'].map((digit) => digit.repeat(64));
+const ids = ['a', 'b', 'c', 'd'].map((digit) => digit.repeat(64));
 
-/** Runs `erase` against a gateway with three messages, one per page, two of them by ada. Returns what was erased. */
+/** Runs `erase` against a gateway with one message per page: two by ada, and a redriven copy of hers. Returns what was erased. */
 async function erase(args, options = {}) {
   const erased = [];
   await using gateway = await fakeGateway(({ path, body }, response) => {
@@ -13,8 +13,9 @@ async function erase(args, options = {}) {
       return sendJson(response, 200, { data: { eraseMessage: { consistencyToken: 'AQ' } } });
     }
     const page = Number(/since=(\d)/.exec(path)?.[1] ?? 0);
-    const items = [{ id: ids[page], author: page === 1 ? 'bob' : 'ada' }];
-    return sendJson(response, 200, { items, token: String(page + 1), more: page < 2 });
+    const headers = page === 3 ? { 'grapevine-job-author': 'ada' } : {};
+    const items = [{ id: ids[page], author: page % 2 === 1 ? 'bob' : 'ada', headers }];
+    return sendJson(response, 200, { items, token: String(page + 1), more: page < 3 });
   });
   return { ...(await runCommand(['erase', ...args, ...gateway.target], options)), erased };
 }
@@ -30,9 +31,10 @@ test('erases messages by id, after a confirmation', async () => {
   assert.deepEqual([unasked.code, unasked.erased], [64, []]);
 });
 
-test('erases all messages of an author', async () => {
+test('erases all messages of an author, and their redriven copies', async () => {
   const { code, erased, stdout } = await erase(['--author', 'ada', '--yes', '--json']);
-  assert.deepEqual([code, erased, JSON.parse(stdout)], [0, [ids[0], ids[2]], { erased: [ids[0], ids[2]] }]);
+  const hers = [ids[0], ids[2], ids[3]];
+  assert.deepEqual([code, erased, JSON.parse(stdout)], [0, hers, { erased: hers }]);
 });
 
 test('needs either ids or an author', async () => {

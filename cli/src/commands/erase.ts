@@ -1,4 +1,5 @@
 import { hashSchema, tokenSchema } from '@grapevine/shared/contracts/node-api.ts';
+import { jobAuthorHeader } from '@grapevine/shared/contracts/queue-headers.ts';
 import { type Command, InvalidArgumentError } from 'commander';
 import { z } from 'zod';
 import { CommandError } from '../command-error.ts';
@@ -17,7 +18,9 @@ interface EraseOptions extends TargetOptions {
 const mutation = 'mutation ($id: ID!) { eraseMessage(id: $id) { consistencyToken } }';
 const erasedSchema = z.object({ eraseMessage: z.object({ consistencyToken: tokenSchema }) });
 const syncSchema = z.object({
-  items: z.array(z.object({ id: hashSchema, author: z.string() })),
+  items: z.array(
+    z.object({ id: hashSchema, author: z.string(), headers: z.record(z.string(), z.string()).optional() }),
+  ),
   token: tokenSchema,
   more: z.boolean(),
 });
@@ -58,7 +61,7 @@ Examples:
   });
 }
 
-/** Returns the ids of all messages of an author, oldest first for each node. */
+/** Returns the ids of all messages of an author, with their redriven copies, oldest first for each node. */
 async function messagesBy(client: GatewayClient, author: string): Promise<readonly string[]> {
   const ids: string[] = [];
   for (let since: string | undefined, more = true; more; ) {
@@ -66,7 +69,8 @@ async function messagesBy(client: GatewayClient, author: string): Promise<readon
       syncSchema,
       `/mobile/v1/sync?limit=100${since === undefined ? '' : `&since=${since}`}`,
     );
-    ids.push(...page.items.filter((message) => message.author === author).map(({ id }) => id));
+    const own = page.items.filter((item) => item.author === author || item.headers?.[jobAuthorHeader] === author);
+    ids.push(...own.map(({ id }) => id));
     ({ token: since, more } = page);
   }
   return ids;

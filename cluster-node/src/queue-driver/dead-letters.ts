@@ -1,6 +1,7 @@
 import {
   deadLetterHeaders,
   deadLetterTopic,
+  jobAuthorHeader,
   jobKeyHeader,
   runHeader,
   timeHeaders,
@@ -19,7 +20,7 @@ export function deadLetterDraft(
   { id, entry }: CompleteEntry,
 ): EntryDraft {
   const { author, contentType, key, body, topic } = entry;
-  const jobKey = entry.headers[jobKeyHeader];
+  const ofJob = Object.entries(entry.headers).filter(([name]) => name === jobKeyHeader || name === jobAuthorHeader);
   const names = deadLetterHeaders;
   const about = {
     [names.group]: group,
@@ -27,7 +28,7 @@ export function deadLetterDraft(
     [names.topic]: topic,
     [names.reason]: reason,
     [names.attempts]: String(attempts),
-    ...(jobKey === undefined ? {} : { [jobKeyHeader]: jobKey }),
+    ...Object.fromEntries(ofJob),
     ...(runMs === undefined ? {} : { [runHeader]: new Date(runMs).toISOString() }),
   };
   const own = Object.entries(entry.headers).filter(

@@ -1,7 +1,14 @@
 import { limits } from '../contracts/limits.ts';
 import type { DraftInput, Message } from '../contracts/node-api.ts';
 import type { Job, ListPart, SettleRequestInput } from '../contracts/queue-api.ts';
-import { deadLetterHeaders, deadLetterTopic, groupHeader, jobKeyHeader, jobKeyOf } from '../contracts/queue-headers.ts';
+import {
+  deadLetterHeaders,
+  deadLetterTopic,
+  groupHeader,
+  jobAuthorHeader,
+  jobKeyHeader,
+  jobKeyOf,
+} from '../contracts/queue-headers.ts';
 import type { ErrorCode } from '../errors/catalogue.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
 import { requireScope } from '../identity/identity.ts';
@@ -88,7 +95,9 @@ export async function redrive(cluster: Cluster, caller: Caller, group: string): 
     return refusal === undefined ? [] : [{ id, code: refusal.code, detail: refusal.message }];
   });
   const redriven = jobs.length - refused.length;
-  return { redriven, refused, remaining: depth - redriven };
+  // More may have arrived meanwhile.
+  const { depth: remaining } = await queues.inspect(caller, dead, { limit: 1 });
+  return { redriven, refused, remaining };
 }
 
 /** Publishes the messages in their order. Returns for each why it was refused, or undefined. */
@@ -116,7 +125,7 @@ async function publishAll(
 }
 
 /** The original without what was added to it when it failed. */
-function draftOf(group: string, { id, body, contentType, key, headers }: Message): DraftInput {
+function draftOf(group: string, { id, author, body, contentType, key, headers }: Message): DraftInput {
   const about: readonly string[] = Object.values(deadLetterHeaders);
   const own = Object.entries(headers).filter(([name]) => !about.includes(name));
   return {
@@ -124,7 +133,12 @@ function draftOf(group: string, { id, body, contentType, key, headers }: Message
     body,
     contentType,
     // Other groups that read the topic have processed the original.
-    headers: { ...Object.fromEntries(own), [groupHeader]: group, ...(key === null ? {} : { [jobKeyHeader]: key }) },
+    headers: {
+      [jobAuthorHeader]: author,
+      ...Object.fromEntries(own),
+      [groupHeader]: group,
+      ...(key === null ? {} : { [jobKeyHeader]: key }),
+    },
     idempotencyKey: `redrive-${id}`,
   };
 }

@@ -26,6 +26,8 @@ export const runHeader = 'grapevine-run-at';
  * messages in the state of the topic, and end a repetition.
  */
 export const jobKeyHeader = 'grapevine-job-key';
+/** Who published the original of a dead letter that somebody published once more. It proves nothing, but lets `erase --author` find the copy. */
+export const jobAuthorHeader = 'grapevine-job-author';
 
 const priorities = new Map(Object.entries({ high: 0, normal: 1, low: 2 } as const));
 
