@@ -12,8 +12,6 @@ export interface JobMessagesParts {
   readonly views: Pick<Views, 'entry'>;
   /** Messages that need not be read from the disk. */
   readonly recent: Pick<RecentMessages, 'take'>;
-  /** Whether the erasure of a message was requested. */
-  readonly isErased: (id: string) => boolean;
 }
 
 /** What is on disk in the place of a message; undefined if it was erased. */
@@ -42,7 +40,7 @@ export class JobMessages {
 
   #find(topics: readonly string[], place: Place): Found<StoredEntry> {
     const recent = this.#parts.recent.take(topics, place);
-    if (recent !== undefined) return this.#parts.isErased(recent.id) ? undefined : recent;
+    if (recent !== undefined) return recent;
     const { origin, seq } = place;
     try {
       return this.#parts.views.entry(origin, seq);

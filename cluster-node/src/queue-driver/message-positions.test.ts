@@ -12,7 +12,7 @@ const store = await MemoryLogStore.open(fastTreeHash);
 const messages = new MessagePositions(
   store.log.flushed,
   (origin, firstSeq, seq) => store.log.views.readable(origin, firstSeq, seq)?.entry,
-  new RecentMessages(),
+  new RecentMessages(() => false),
 );
 const [jobs, other] = [{ topic: 'jobs' }, { topic: 'other' }];
 await store.log.commit([a.segment([jobs, other, other, jobs, { topic: 'more' }, { ...jobs, erased: true }, jobs])]);
@@ -65,7 +65,11 @@ describe('the messages of a group', () => {
       asked++;
       return open.find((next) => next >= seq) ?? 2_000;
     };
-    const reader = new MessagePositions(log.flushed, (...at) => log.views.readable(...at)?.entry, new RecentMessages());
+    const reader = new MessagePositions(
+      log.flushed,
+      (...at) => log.views.readable(...at)?.entry,
+      new RecentMessages(() => false),
+    );
     const { positions } = reader.read(['jobs'], 'all', new Map(), 100, settledUntil);
     assert.deepEqual(
       positions.map(({ seq }) => seq),
@@ -79,7 +83,11 @@ describe('the messages of a group', () => {
     const only = { 'grapevine-group': 'jobs' };
     const letter = { topic: 'jobs.dead', headers: { ...only, 'grapevine-dead-group': 'jobs' } };
     await log.commit([new OriginLog('e').segment([{ topic: 'jobs', headers: only }, letter])]);
-    const reader = new MessagePositions(log.flushed, (...at) => log.views.readable(...at)?.entry, new RecentMessages());
+    const reader = new MessagePositions(
+      log.flushed,
+      (...at) => log.views.readable(...at)?.entry,
+      new RecentMessages(() => false),
+    );
     const onlyGroups = ['jobs', 'jobs.dead'].map(
       (topic) => reader.read([topic], 'all', new Map(), 1, ({ seq }) => seq).positions[0]?.onlyGroup,
     );
@@ -96,7 +104,7 @@ describe('the messages of a group', () => {
 
   it('are the same from memory as from the disk', async () => {
     const { log } = await MemoryLogStore.open(fastTreeHash);
-    const recent = new RecentMessages();
+    const recent = new RecentMessages(() => false);
     let reads = 0;
     const reader = new MessagePositions(
       log.flushed,
@@ -128,7 +136,7 @@ describe('the messages of a group', () => {
       const onDisk = new MessagePositions(
         log.flushed,
         (...at) => log.views.readable(...at)?.entry,
-        new RecentMessages(),
+        new RecentMessages(() => false),
       );
       const expected = onDisk.read(topics, 'all', after, 100, ({ seq }) => seq);
       reads = 0;
@@ -149,7 +157,7 @@ describe('the messages of a group', () => {
 
   it('are read from the disk once there are too many for memory', async () => {
     const { log } = await MemoryLogStore.open(fastTreeHash);
-    const recent = new RecentMessages();
+    const recent = new RecentMessages(() => false);
     const reader = new MessagePositions(log.flushed, (...at) => log.views.readable(...at)?.entry, recent);
     const topics = ['jobs'];
     const { reached } = reader.read(topics, 'all', new Map(), 9_999, ({ seq }) => seq);

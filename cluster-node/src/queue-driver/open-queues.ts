@@ -52,7 +52,7 @@ export function openQueues({ settings, node, store, ...parts }: OpenQueuesParts)
   };
   const { views } = store;
   const { closedLogs } = store.log;
-  const recent = new RecentMessages();
+  const recent = new RecentMessages((id) => store.erasures.has(id));
   const driver = new QueueDriver({
     options: {
       name,
@@ -101,7 +101,6 @@ export function openQueues({ settings, node, store, ...parts }: OpenQueuesParts)
       node: queueNode,
       views,
       recent,
-      isErased: (id) => store.erasures.has(id),
       closedLogs,
       store: store.log.flushed,
     }),

@@ -41,7 +41,13 @@ export class RecentMessages {
   readonly #byTopic = new Map<string, Set<GroupMessages>>();
   /** The sizes of the logs that have grown since the start. */
   readonly #grown = new Map<string, number>();
+  readonly #isErased: (id: string) => boolean;
   #bytes = 0;
+
+  /** `isErased`: whether the erasure of a message was requested. */
+  constructor(isErased: (id: string) => boolean) {
+    this.#isErased = isErased;
+  }
 
   /** Call this with the segments of every commit, before the group learns of them. */
   add(segments: readonly CheckedSegment[]): void {
@@ -75,20 +81,21 @@ export class RecentMessages {
     const group = this.#groups.get(topics);
     if (group === undefined || group.reached !== after) return undefined;
     const messages = group.unread;
+    if (messages.some(({ id }) => this.#isErased(id))) return undefined;
     group.unread = [];
     // Some messages may come once more, if the disk had them before they were reported. The core knows them.
     group.reached = new Map([...after, ...this.#grown]);
     return { messages, reached: group.reached, next: group.next };
   }
 
-  /** Returns a message that is being delivered, if it is still here, and forgets it. */
+  /** Returns a message that is being delivered, if it is still here and was not erased, and forgets it. */
   take(topics: readonly string[], place: Place): CompleteEntry | undefined {
     const group = this.#groups.get(topics);
     const message = group?.kept.get(place);
     if (group === undefined || message === undefined) return undefined;
     group.kept.delete(place);
     this.#bytes -= message.bytes;
-    return message;
+    return this.#isErased(message.id) ? undefined : message;
   }
 
   #addSegment({ entries, leafHashes }: CheckedSegment): void {

@@ -1,22 +1,13 @@
 /** The work queues of real nodes, as BFFs use them. */
 import assert from 'node:assert/strict';
-import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
-import { systemClock } from '@grapevine/shared/clock.ts';
 import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
-import { ClusterClient } from '@grapevine/shared/cluster-client/cluster-client.ts';
 import { listDeadLetters, redrive } from '@grapevine/shared/cluster-client/dead-letters.ts';
 import type { Job } from '@grapevine/shared/contracts/queue-api.ts';
-import { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
 import { type GrantedScope, scopes } from '@grapevine/shared/identity/scopes.ts';
-import { systemRandom } from '@grapevine/shared/random.ts';
-import { freeBasePort } from '../../fixtures/free-base-port.ts';
-import { readIdentityKey } from '../../fixtures/key-files.ts';
-import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
-import { NodeFamily } from '../node-process.ts';
+import { names, type QueueNodes, startQueueNodes } from './queue-nodes.ts';
 
-const names = ['node-1', 'node-2', 'node-3'];
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
 
@@ -25,29 +16,10 @@ function callerWith(granted: readonly GrantedScope[] = scopes): Caller {
 }
 const caller = callerWith();
 
-/** Starts three nodes and a client for them, as a BFF has one. */
-async function start() {
-  const { path: dataDir } = resources.use(await temporaryFolder());
-  const basePort = await freeBasePort(3);
-  const environment = { GRAPEVINE_NODE__QUEUES__VOTERS: JSON.stringify(names) };
-  const family = resources.use(await NodeFamily.create({ dataDir, basePort, environment }));
-  const nodes = await Promise.all([1, 2, 3].map((number) => family.start(number)));
-  const client = new ClusterClient({
-    name: 'bff-service',
-    seeds: [1, 2, 3].map((number) => `http://127.0.0.1:${basePort + number}`),
-    signer: new IdentitySigner(readIdentityKey(join(dataDir, 'cluster.key'), 'node-identity'), 'node', systemClock),
-    clock: systemClock,
-    random: systemRandom,
-    requestTimeoutMs: 30_000,
-  });
-  resources.defer(() => client.stop());
-  return { family, nodes, client };
-}
-
 describe('work queues', () => {
-  let cluster: Awaited<ReturnType<typeof start>>;
+  let cluster: QueueNodes;
   before(async () => {
-    cluster = await start();
+    cluster = await startQueueNodes(resources);
   });
 
   async function publish(topic: string, ...bodies: readonly string[]): Promise<void> {
@@ -302,6 +274,19 @@ describe('work queues', () => {
     await until('it is erased', () => client.erase(caller, { ids: [jobs[0].message.id] }));
     assert.deepEqual(bodiesOf(await lease('steps')), ['good']);
     assert.equal((await client.queues.inspect(caller, 'steps', { limit: 1 })).retrying, 0);
+  });
+
+  it('deliver the next message of a key when a delayed one is erased before the owner has read it', async () => {
+    const { client } = cluster;
+    await client.queues.define(caller, 'reminders', { isOrdered: true });
+    await publish('reminders', 'other');
+    await settle('reminders', await lease('reminders'));
+    const headers = { 'grapevine-delay-ms': '3600000' };
+    const messages = [{ topic: 'reminders', key: 'ada', body: 'late', headers }];
+    const { results } = await client.publish(caller, { messages, acks: 3 });
+    await until('it is erased', () => client.erase(caller, { ids: [results[0].id], acks: 3 }));
+    await client.publish(caller, { messages: [{ topic: 'reminders', key: 'ada', body: 'now' }] });
+    assert.deepEqual(bodiesOf(await lease('reminders')), ['now']);
   });
 
   it('are listed alike by all nodes, also while only the owner knows of a worker', async () => {
