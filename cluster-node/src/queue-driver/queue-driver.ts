@@ -66,7 +66,7 @@ export interface QueueDriverParts {
   /** From which `reader` takes new messages. */
   readonly recent: Pick<RecentMessages, 'add'>;
   readonly askVoter: AskVoter;
-  /** Called when this node votes again after a loss of its data. */
+  /** Called when this node votes again after a loss of its data. Throws if the disk fails. */
   readonly onVotesRecovered: () => void;
   /** Has to count while the machine is suspended. */
   readonly clock: Clock;
@@ -130,6 +130,7 @@ export class QueueDriver implements Stoppable {
       name: options.name,
       voters: options.voters,
       members: () => node.members(),
+      isRecovering: () => this.#queues?.isRecovering ?? false,
       ask: (voter, request, timeoutMs) => {
         const { name, boot } = options;
         return askVoter(voter, this.#isLeaving ? { ...request, leaving: { name, boot } } : request, timeoutMs);
@@ -157,7 +158,7 @@ export class QueueDriver implements Stoppable {
     return this.#available;
   }
 
-  /** Whether this node reaches enough voters. */
+  /** Whether this node reaches enough voters that do not abstain. */
   get hasQuorum(): boolean {
     return this.#voters.isMajority(this.#available);
   }
@@ -288,8 +289,16 @@ export class QueueDriver implements Stoppable {
     if (queues === undefined || this.#isStopped) return;
     const wasRecovering = queues.isRecovering;
     for (const effect of queues.step(event, this.now())) this.#carryOut(effect);
-    if (wasRecovering && !queues.isRecovering) this.#parts.onVotesRecovered();
+    if (wasRecovering && !queues.isRecovering) this.#noteRecovery();
     this.#scheduleWake(queues.wakeAtMs);
+  }
+
+  #noteRecovery(): void {
+    try {
+      this.#parts.onVotesRecovered();
+    } catch (error) {
+      this.#parts.logger.warn({ err: error }, 'this voter will abstain once more after its next start');
+    }
   }
 
   /** A timer that fires too early is harmless, so a later time needs no new one. */

@@ -13,6 +13,7 @@ function votersWith(response) {
     name: 'node-1',
     voters: ['node-1', 'node-2'],
     members: () => [record(1), other.member],
+    isRecovering: () => false,
     ask: async () => {
       other.questions++;
       return response;

@@ -19,6 +19,8 @@ export interface VotersParts {
   /** The names of all voters. */
   readonly voters: readonly string[];
   members(): readonly MemberDigest[];
+  /** Whether this node abstains. */
+  isRecovering(): boolean;
   readonly ask: AskVoter;
   readonly onResponse: (voter: string, response: VoteResponse) => void;
 }
@@ -27,6 +29,8 @@ export interface VotersParts {
 const timeoutMs = 2_000;
 /** Time between two questions to a voter that has not voted since its start, for example because its release has no work queues. */
 const probeMs = 10_000;
+/** The same for a voter that abstains, which usually takes less than a second. */
+const recoveryProbeMs = 200;
 
 /** Calls the other voters, and knows which of them can own groups. Owners are always voters, so their number is limited. */
 export class Voters {
@@ -35,6 +39,8 @@ export class Voters {
   readonly #capable = new Map<string, number>();
   /** The same for voters whose release has no work queues. */
   readonly #incapable = new Map<string, number>();
+  /** Voters whose last response said that they abstain. */
+  readonly #recovering = new Set<string>();
   /** When the process of a voter was last asked whether it votes. */
   readonly #probed = new Map<string, { readonly bootEpoch: number; readonly atMs: number }>();
   /** Voters that are about to stop, with the start of their processes. */
@@ -61,7 +67,10 @@ export class Voters {
     const running = this.others().filter(
       (voter) => voter.state === 'alive' && this.#leaving.get(voter.name) !== voter.bootEpoch,
     );
-    for (const voter of running) if (!isCapable(voter)) this.#probe(voter, nowMs);
+    for (const voter of running) {
+      if (!isCapable(voter)) this.#probe(voter, nowMs, probeMs);
+      else if (this.#abstains(voter.name)) this.#probe(voter, nowMs, recoveryProbeMs);
+    }
     const capable = running.filter(isCapable).map((voter) => voter.name);
     return [...(voters.includes(name) ? [name] : []), ...capable].sort();
   }
@@ -79,18 +88,27 @@ export class Voters {
       this.others().some(({ name, bootEpoch }) => name === voter && this.#incapable.get(name) === bootEpoch);
     const old = missing.filter(isOld);
     const needed = `Of the voters ${voters.join(', ')}, ${majorityOf(voters.length)} have to run`;
-    if (old.length === 0) return `${needed}; ${missing.join(', ')} cannot be reached.`;
-    return `${needed} a release with work queues; ${old.join(', ')} run an earlier one.`;
+    if (old.length > 0) return `${needed} a release with work queues; ${old.join(', ')} run an earlier one.`;
+    const unreachable = missing.length === 0 ? '' : `; ${missing.join(', ')} cannot be reached`;
+    const abstaining = available
+      .filter((voter) => this.#abstains(voter))
+      .map((voter) => `; ${voter} may have lost data and abstains until it has that of the others`);
+    return `${needed}${unreachable}${abstaining.join('')}.`;
   }
 
-  isMajority(names: readonly string[]): boolean {
-    return names.length >= majorityOf(this.#parts.voters.length);
+  /** Whether enough of the available voters vote. */
+  isMajority(available: readonly string[]): boolean {
+    return available.filter((voter) => !this.#abstains(voter)).length >= majorityOf(this.#parts.voters.length);
   }
 
-  #probe(voter: MemberDigest, nowMs: number): void {
+  #abstains(voter: string): boolean {
+    return voter === this.#parts.name ? this.#parts.isRecovering() : this.#recovering.has(voter);
+  }
+
+  #probe(voter: MemberDigest, nowMs: number, everyMs: number): void {
     const { name, bootEpoch } = voter;
     const last = this.#probed.get(name);
-    if (last?.bootEpoch === bootEpoch && nowMs < last.atMs + probeMs) return;
+    if (last?.bootEpoch === bootEpoch && nowMs < last.atMs + everyMs) return;
     this.#probed.set(name, { bootEpoch, atMs: nowMs });
     this.#ask(voter, { requestId: 0, claims: [] });
   }
@@ -103,6 +121,8 @@ export class Voters {
           return;
         }
         this.#capable.set(voter.name, voter.bootEpoch);
+        if (response.isRecovering) this.#recovering.add(voter.name);
+        else this.#recovering.delete(voter.name);
         this.#parts.onResponse(voter.name, response);
       },
       // No response is no vote. The failure detector reports members that do not respond.

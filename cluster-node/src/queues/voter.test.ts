@@ -47,6 +47,28 @@ describe('a voter', () => {
     assert.equal(review(), true);
   });
 
+  it('needs a majority of the others, so that a new fourth voter can replace a dead one', () => {
+    const { voter, applied } = voterWith(['node-1', 'node-2', 'node-3', 'node-4'], true);
+    applied.set('a', 10);
+    voter.learn('node-2', responseWith(10));
+    voter.review();
+    assert.equal(voter.isRecovering, true);
+    voter.learn('node-3', responseWith(10));
+    voter.review();
+    assert.equal(voter.isRecovering, false);
+  });
+
+  it('fetches what a restored voter has before it starts a cluster that has lost everything else', () => {
+    const { voter, applied } = voterWith(['node-1', 'node-2', 'node-3'], true);
+    voter.learn('node-2', responseWith(0, true));
+    voter.learn('node-3', responseWith(4, true));
+    voter.review();
+    assert.equal(voter.isRecovering, true);
+    applied.set('a', 4);
+    voter.review();
+    assert.equal(voter.isRecovering, false);
+  });
+
   it('does not wait for entries that another voter has lost meanwhile', () => {
     const { voter, applied } = voterWith(['node-1', 'node-2', 'node-3'], true);
     applied.set('a', 10);

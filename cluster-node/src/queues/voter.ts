@@ -62,29 +62,27 @@ export class Voter {
 
   /**
    * Records the response of another voter. Every claim and every settlement that this voter helped to decide is also
-   * on the disks of the rest of that majority, and any majority of the voters includes one of them.
+   * on the disks of the rest of that majority, and any majority of the other voters includes one of them.
    */
   learn(voter: string, { vector, isRecovering }: VoteResponse): void {
     if (this.#required === undefined || voter === this.#name || !this.#voters.includes(voter)) return;
+    // What it had before the end of its recovery is too little.
+    if (this.#alsoRecovering.delete(voter) && !isRecovering) this.#required.delete(voter);
     if (isRecovering) this.#alsoRecovering.add(voter);
-    else {
-      this.#alsoRecovering.delete(voter);
-      noteVector(this.#required, voter, vector);
-    }
+    noteVector(this.#required, voter, vector);
   }
 
   /**
-   * Ends the recovery when this node has everything that a majority of the voters had, or when the cluster is new: then a majority
-   * has nothing to remember, and this node has everything that the rest had.
+   * Ends the recovery when this node has everything that a majority of the other voters had, or when the cluster is new: then a majority
+   * has nothing reliable to remember, and this node has everything that any voter had.
    */
   review(): void {
     if (this.#required === undefined) return;
     const others = this.#voters.length - 1;
-    const majority = majorityOf(this.#voters.length);
-    const covered = [...this.#required.values()].filter((vector) => covers(this.#applied, vector)).length;
-    const recovering = this.#alsoRecovering.size;
-    const isNew = recovering + 1 >= majority && recovering + covered >= others;
-    if (covered >= Math.min(majority, others) || isNew) this.#required = undefined;
+    const covered = [...this.#required].filter(([, vector]) => covers(this.#applied, vector));
+    const reliable = covered.filter(([voter]) => !this.#alsoRecovering.has(voter));
+    const isNew = this.#alsoRecovering.size + 1 >= majorityOf(this.#voters.length) && covered.length === others;
+    if (reliable.length >= majorityOf(others) || isNew) this.#required = undefined;
   }
 }
 
