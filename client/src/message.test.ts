@@ -60,6 +60,7 @@ test('invalid times are refused with the name of their option', () => {
     [{ deliverAt: '2030-01-01T00:00:00Z' }, 'Expected a valid Date as deliverAt, found 2030-01-01T00:00:00Z (String).'],
     [{ deliverAt: new Date(Number.NaN) }, 'Expected a valid Date as deliverAt, found Invalid Date (Date).'],
     [{ delayMs: '5s' }, 'Expected a number of milliseconds as delayMs, found 5s (String).'],
+    [{ cron: '0 8 * * *', timeZone: 'UTC' }, /^Found the unknown option timeZone; expected key, .*timezone/],
   ];
   for (const [invalid, message] of options) {
     assert.throws(() => draftOf('orders', 'x', invalid), { name: 'TypeError', message });

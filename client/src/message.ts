@@ -48,9 +48,21 @@ export interface Draft extends Omit<PublishOptions, 'deliverAt' | 'delayMs' | 'c
 }
 
 const json = 'application/json';
+const optionNames: readonly string[] = [
+  'key',
+  'headers',
+  'contentType',
+  'idempotencyKey',
+  'deliverAt',
+  'delayMs',
+  'cron',
+  'timezone',
+  'priority',
+] satisfies (keyof PublishOptions)[];
 
 export function draftOf(topic: string, body: unknown, options: PublishOptions): Draft {
   const { deliverAt, delayMs, cron, timezone, priority, ...rest } = options;
+  requireKnown(options);
   requireTimes(options);
   const delivery = {
     ...(deliverAt === undefined ? {} : { 'grapevine-deliver-at': deliverAt.toISOString() }),
@@ -63,6 +75,13 @@ export function draftOf(topic: string, body: unknown, options: PublishOptions): 
   const draft = { ...rest, ...headers, topic, idempotencyKey: options.idempotencyKey ?? randomKey() };
   if (typeof body === 'string') return { ...draft, body };
   return { contentType: json, ...draft, body: jsonOf(body) };
+}
+
+/** The server would reject a misspelt option too, but with a long error, and for an outbox only much later. */
+function requireKnown(options: PublishOptions): void {
+  const [name] =
+    Object.entries(options).find(([one, value]) => value !== undefined && !optionNames.includes(one)) ?? [];
+  if (name !== undefined) throw new TypeError(`Found the unknown option ${name}; expected ${optionNames.join(', ')}.`);
 }
 
 /** Programs without types often pass texts. */
