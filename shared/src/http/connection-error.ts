@@ -11,6 +11,8 @@ export function connectionError(error: Error): Error {
   const { code, syscall, address, port } = first as NodeJS.ErrnoException & { address?: string; port?: number };
   const quotes = first.name === 'HTTPParserError' || (code !== undefined && quotingCodes.test(code));
   const known = Object.entries({ code, syscall, address, port }).filter(([, value]) => value !== undefined);
-  const described = new Error(quotes ? 'received data that is not HTTP' : first.message);
+  // OpenSSL's own text consists mostly of numbers.
+  const message = first.message.includes('wrong version number') ? 'this port does not use TLS' : first.message;
+  const described = new Error(quotes ? 'received data that is not HTTP' : message);
   return Object.assign(described, Object.fromEntries(known));
 }
