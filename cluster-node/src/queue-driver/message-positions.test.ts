@@ -26,7 +26,7 @@ function rangesOf(positions: readonly Position[]): string[] {
 
 describe('the messages of a group', () => {
   it('come in topic order, and each covers the entries since the one before in its log', () => {
-    const { positions, reached } = messages.read(['jobs'], 'all', new Map(), 100, ({ seq }) => seq);
+    const { positions, reached } = messages.read(['jobs'], new Map(), 100, ({ seq }) => seq);
     assert.deepEqual(rangesOf(positions), ['a 0-0', 'a 1-3', 'a 4-6', 'b 0-1', 'b 2-4', 'a 7-8']);
     assert.deepEqual(
       reached,
@@ -41,11 +41,11 @@ describe('the messages of a group', () => {
   });
 
   it('are the same when they are read in parts', () => {
-    const all = messages.read(['jobs', 'more'], 'all', new Map(), 100, ({ seq }) => seq).positions;
+    const all = messages.read(['jobs', 'more'], new Map(), 100, ({ seq }) => seq).positions;
     const parts: Position[] = [];
     let after: ReadonlyMap<string, number> = new Map();
     for (let read = 0; read < 5; read++) {
-      const part = messages.read(['jobs', 'more'], 'all', after, 2, ({ seq }) => seq);
+      const part = messages.read(['jobs', 'more'], after, 2, ({ seq }) => seq);
       parts.push(...part.positions);
       after = part.reached;
     }
@@ -70,7 +70,7 @@ describe('the messages of a group', () => {
       (...at) => log.views.readable(...at)?.entry,
       new RecentMessages(() => false),
     );
-    const { positions } = reader.read(['jobs'], 'all', new Map(), 100, settledUntil);
+    const { positions } = reader.read(['jobs'], new Map(), 100, settledUntil);
     assert.deepEqual(
       positions.map(({ seq }) => seq),
       open.flatMap((seq) => [seq, seq]),
@@ -89,13 +89,13 @@ describe('the messages of a group', () => {
       new RecentMessages(() => false),
     );
     const onlyGroups = ['jobs', 'jobs.dead'].map(
-      (topic) => reader.read([topic], 'all', new Map(), 1, ({ seq }) => seq).positions[0]?.onlyGroup,
+      (topic) => reader.read([topic], new Map(), 1, ({ seq }) => seq).positions[0]?.onlyGroup,
     );
     assert.deepEqual(onlyGroups, ['jobs', undefined]);
   });
 
   it('can be found by their places', () => {
-    const { positions } = messages.read(['jobs'], 'all', new Map(), 100, ({ seq }) => seq);
+    const { positions } = messages.read(['jobs'], new Map(), 100, ({ seq }) => seq);
     for (const position of positions) assert.deepEqual(messages.find(['jobs'], position), position);
     assert.equal(messages.find(['jobs'], { origin: a.id, seq: 1 }), undefined);
     assert.equal(messages.find(['jobs'], { origin: a.id, seq: 5 }), undefined);
@@ -120,7 +120,7 @@ describe('the messages of a group', () => {
       await log.commit(segments);
       recent.add(segments);
     };
-    const read = (after) => reader.read(topics, 'all', after, 100, ({ seq }) => seq);
+    const read = (after) => reader.read(topics, after, 100, ({ seq }) => seq);
     await commit(c.segment([jobs, other]));
     let after = read(new Map()).reached;
     const first = { ...jobs, idempotencyKey: 'a' };
@@ -138,7 +138,7 @@ describe('the messages of a group', () => {
         (...at) => log.views.readable(...at)?.entry,
         new RecentMessages(() => false),
       );
-      const expected = onDisk.read(topics, 'all', after, 100, ({ seq }) => seq);
+      const expected = onDisk.read(topics, after, 100, ({ seq }) => seq);
       reads = 0;
       const found = read(after);
       assert.equal(reads, 0, 'nothing was read from the disk');
@@ -160,7 +160,7 @@ describe('the messages of a group', () => {
     const recent = new RecentMessages(() => false);
     const reader = new MessagePositions(log.flushed, (...at) => log.views.readable(...at)?.entry, recent);
     const topics = ['jobs'];
-    const { reached } = reader.read(topics, 'all', new Map(), 9_999, ({ seq }) => seq);
+    const { reached } = reader.read(topics, new Map(), 9_999, ({ seq }) => seq);
     const origin = new OriginLog('c');
     for (let i = 0; i < 6; i++) {
       const segment = origin.segment(Array.from({ length: 200 }, () => jobs));
@@ -168,7 +168,7 @@ describe('the messages of a group', () => {
       recent.add([segment]);
     }
     assert.equal(recent.since(topics, reached), undefined);
-    const all = reader.read(topics, 'all', reached, 9_999, ({ seq }) => seq);
+    const all = reader.read(topics, reached, 9_999, ({ seq }) => seq);
     assert.equal(all.positions.length, 1_200);
     const large = { ...jobs, body: 'x'.repeat(200_000) };
     for (let i = 0; i < 85; i++) {

@@ -8,7 +8,7 @@ import {
 } from '@grapevine/shared/contracts/queue-headers.ts';
 import { nextRunMs, type Repetition } from '@grapevine/shared/contracts/repetition.ts';
 import { hlcMs, packHlc } from '@grapevine/shared/log/hlc.ts';
-import type { Lane, MessageReader, Position, Priority } from '../queues/message.ts';
+import type { MessageReader, Position } from '../queues/message.ts';
 import type { Place } from '../queues/records.ts';
 import { unlessDamaged } from '../store/damage.ts';
 import { readHeads } from '../store/head-record.ts';
@@ -52,10 +52,8 @@ export class MessagePositions implements MessageReader {
     this.#recent = recent;
   }
 
-  read(
-    ...[topics, lane, after, limit, settledUntil]: Parameters<MessageReader['read']>
-  ): ReturnType<MessageReader['read']> {
-    const recent = this.#readRecent(topics, lane, after);
+  read(...[topics, after, limit, settledUntil]: Parameters<MessageReader['read']>): ReturnType<MessageReader['read']> {
+    const recent = this.#readRecent(topics, after);
     if (recent !== undefined) return recent;
     const sizes = new Map(readHeads(this.#reader).map(({ head }) => [head.origin, head.size]));
     const isUnread = ({ origin, seq }: Place): boolean => seq >= (after.get(origin) ?? 0);
@@ -69,7 +67,7 @@ export class MessagePositions implements MessageReader {
       if (isUnread(message)) {
         if (positions.length === limit) return { positions, reached: this.#reached(after, positions, message) };
         const position = this.#positionOf(topics, message, next.get(origin));
-        if (position !== undefined && isIn(lane, position)) positions.push(position);
+        if (position !== undefined) positions.push(position);
       }
       next.set(origin, seq + 1);
     }
@@ -105,7 +103,7 @@ export class MessagePositions implements MessageReader {
     return this.#positionOf(topics, { hlc: firstHlc + BigInt(seq - firstSeq), origin, seq, firstSeq }, undefined);
   }
 
-  #readRecent(topics: readonly string[], lane: Lane, after: Vector): ReturnType<MessageReader['read']> | undefined {
+  #readRecent(topics: readonly string[], after: Vector): ReturnType<MessageReader['read']> | undefined {
     const recent = this.#recent.since(topics, after);
     if (recent === undefined) return undefined;
     const { messages, reached, next } = recent;
@@ -120,7 +118,7 @@ export class MessagePositions implements MessageReader {
       }
       const position = this.#describe(entry, entry, next.get(origin) ?? this.#afterPrevious(topics, entry));
       next.set(origin, seq + 1);
-      if (isIn(lane, position)) positions.push(position);
+      positions.push(position);
       // It may have to wait for long.
       if (position.deliverAtMs > 0) this.#recent.take(topics, position);
     }
@@ -202,9 +200,4 @@ export class MessagePositions implements MessageReader {
     }
     return first;
   }
-}
-
-function isIn(lane: Lane, { priority, deliverAtMs }: { priority: Priority; deliverAtMs: number }): boolean {
-  if (lane === 'all') return true;
-  return lane === 'scheduled' ? deliverAtMs > 0 : deliverAtMs === 0 && priority === lane;
 }

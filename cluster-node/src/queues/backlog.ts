@@ -1,4 +1,4 @@
-import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
+import { covers, type Vector } from '@grapevine/shared/contracts/consistency-token.ts';
 import type { GroupState } from './group-state.ts';
 import { KeyOverflow, type KeyProgress } from './key-overflow.ts';
 import { isEarlier, type Lane, type Message, type MessageReader, type Position } from './message.ts';
@@ -98,11 +98,9 @@ export class Backlog {
       if (lane.lane === 'scheduled' && wallMs >= this.#skippedFromMs) this.#restart(lane);
     }
     if (this.#overflow.next !== undefined) this.#readMore(this.#overflow.next, loaded);
-    const [first, ...others] = this.#lanes;
     // Usually, all lanes have reached the same place, and one read serves all of them.
-    const areTogether = others.every(({ after }) => after === first?.after);
-    if (areTogether && this.#lanes.every((lane) => this.#isDue(lane, wallMs))) this.#read(this.#lanes, 'all', loaded);
-    else for (const lane of this.#lanes) if (this.#isDue(lane, wallMs)) this.#read([lane], lane.lane, loaded);
+    const starts = new Set(this.#lanes.filter((lane) => this.#isDue(lane, wallMs)).map(({ after }) => after));
+    for (const after of starts) this.#read(after, loaded);
     for (const lane of this.#lanes) {
       if (lane.lane === 'scheduled' && lane.loaded > 2 * laneSize) this.#skipLatest(lane, wallMs);
       const room = lane.isAtEnd ? laneSize : laneSize / 2;
@@ -142,28 +140,32 @@ export class Backlog {
     return this.#messages.values();
   }
 
-  /** Reads the next messages of some lanes that have reached the same place. */
-  #read(lanes: readonly LaneProgress[], which: Lane, loaded: Message[]): void {
-    const after = lanes[0]?.after ?? new Map();
-    const { positions, reached } = this.#readAfter(which, after);
+  /** Reads the next messages for the lanes that have reached this place and have room. Lanes that went ahead join them at the end. */
+  #read(after: Vector, loaded: Message[]): void {
+    const { positions, reached } = this.#readAfter(after);
+    const joins = (lane: LaneProgress): boolean =>
+      lane.after === after || (lane.isAtEnd && covers(lane.after, after) && covers(reached, lane.after));
+    const lanes = this.#lanes.filter((lane) => joins(lane) && this.#hasRoom(lane));
     for (const lane of lanes) {
       lane.after = reached;
       lane.isAtEnd = positions.length < readSize;
     }
-    for (const position of positions) if (!this.#overflow.has(position.key)) this.#take(position, loaded);
+    const names = lanes.map(({ lane }) => lane);
+    for (const position of positions) {
+      if (names.includes(laneOf(position, this.#lanes)) && !this.#overflow.has(position.key))
+        this.#take(position, loaded);
+    }
   }
 
   /** Reads messages of a key that did not fit into memory. */
   #readMore({ key, after }: KeyProgress, loaded: Message[]): void {
-    const { positions, reached } = this.#readAfter('all', after);
+    const { positions, reached } = this.#readAfter(after);
     const found = positions.filter((position) => position.key === key && this.#take(position, loaded));
     if (found.length === 0) this.#overflow.reached(key, positions.length < readSize ? undefined : reached);
   }
 
-  #readAfter(lane: Lane, after: Vector): ReturnType<MessageReader['read']> {
-    return this.#reader.read(this.#state.rules.topics, lane, after, readSize, (place) =>
-      this.#state.settledUntil(place),
-    );
+  #readAfter(after: Vector): ReturnType<MessageReader['read']> {
+    return this.#reader.read(this.#state.rules.topics, after, readSize, (place) => this.#state.settledUntil(place));
   }
 
   /** Returns whether the message is new and not settled. */
@@ -185,10 +187,14 @@ export class Backlog {
     if (progress !== undefined) progress.loaded++;
   }
 
-  #isDue({ lane, isAtEnd, loaded }: LaneProgress, wallMs: number): boolean {
-    if (lane === 'scheduled') return !isAtEnd || wallMs >= this.#skippedFromMs;
-    // Half of the lane at a time, so that a full one is not read message by message.
-    return !isAtEnd && loaded <= laneSize / 2 + this.#extraRoom;
+  #isDue(lane: LaneProgress, wallMs: number): boolean {
+    if (lane.lane === 'scheduled' && wallMs >= this.#skippedFromMs) return true;
+    return !lane.isAtEnd && this.#hasRoom(lane);
+  }
+
+  /** Half of the lane at a time, so that a full one is not read message by message. Scheduled messages are always read: they may be due earlier. */
+  #hasRoom({ lane, loaded }: LaneProgress): boolean {
+    return lane === 'scheduled' || loaded <= laneSize / 2 + this.#extraRoom;
   }
 
   get #extraRoom(): number {

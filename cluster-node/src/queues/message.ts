@@ -24,19 +24,20 @@ export interface Position extends Place {
   readonly from: number;
 }
 
-/** Messages that are read separately, so that a long backlog of one kind does not hide those of another. */
+/**
+ * Messages that have their own room in memory, so that a long backlog of one kind does not hide those of another. Lane `scheduled` contains the
+ * messages with `deliverAtMs`, lanes 0 to 2 the others by priority. Ordered groups have only `all`.
+ */
 export type Lane = Priority | 'scheduled' | 'all';
 
 /** Reads the messages on this node's disk. */
 export interface MessageReader {
   /**
    * Returns messages of these topics that `after` does not cover, at most `limit`, in topic order. `reached` covers all that were read.
-   * Leaves out settled messages: `settledUntil` returns the first entry of a log, from a place on, that may not be settled. Lane
-   * `scheduled` contains the messages with `deliverAtMs`, lanes 0 to 2 the others by priority.
+   * Leaves out settled messages: `settledUntil` returns the first entry of a log, from a place on, that may not be settled.
    */
   read(
     topics: readonly string[],
-    lane: Lane,
     after: Vector,
     limit: number,
     settledUntil: (place: Place) => number,

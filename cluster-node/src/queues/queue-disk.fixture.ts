@@ -1,6 +1,6 @@
 import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
 import { nextRunMs, type Repetition } from '@grapevine/shared/contracts/repetition.ts';
-import type { Lane, MessageReader, Position, Priority } from './message.ts';
+import type { MessageReader, Position, Priority } from './message.ts';
 import type { Place, PlacedRecord, QueueRecord } from './records.ts';
 
 export interface SimMessage {
@@ -77,12 +77,12 @@ export class QueueDisk implements MessageReader {
     ).flat();
   }
 
-  read(topics: readonly string[], lane: Lane, after: Vector, limit: number): ReturnType<MessageReader['read']> {
+  read(topics: readonly string[], after: Vector, limit: number): ReturnType<MessageReader['read']> {
     const unread: Position[] = [];
     for (const [origin, log] of this.#logs) {
       for (let seq = after.get(origin) ?? 0; seq < log.length; seq++) {
         const position = this.find(topics, { origin, seq });
-        if (position !== undefined && isIn(lane, position)) unread.push(position);
+        if (position !== undefined) unread.push(position);
       }
     }
     unread.sort((a, b) => (a.hlc === b.hlc ? (a.origin < b.origin ? -1 : 1) : a.hlc < b.hlc ? -1 : 1));
@@ -115,9 +115,4 @@ export class QueueDisk implements MessageReader {
     const { hlc, key, priority, deliverAtMs, repetition, onlyGroup } = entry;
     return { origin, seq, hlc, key, priority, deliverAtMs, repetition, onlyGroup, from };
   }
-}
-
-function isIn(lane: Lane, { priority, deliverAtMs }: Position): boolean {
-  if (lane === 'all') return true;
-  return lane === 'scheduled' ? deliverAtMs > 0 : deliverAtMs === 0 && priority === lane;
 }

@@ -108,7 +108,7 @@ export class QueueNode {
       { ...options, hasLostData: this.#hasLostData },
       {
         reader: {
-          read: (topics, lane, after, limit) => this.disk.read(topics, lane, after, limit),
+          read: (topics, after, limit) => this.disk.read(topics, after, limit),
           find: (...query) => this.disk.find(...query),
           before: (wallMs) => this.disk.before(wallMs),
           nextRunMs: this.disk.nextRunMs,
