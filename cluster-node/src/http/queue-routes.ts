@@ -47,7 +47,13 @@ export function queueRoutes(queues: QueueService, workers: WorkerActions): Route
       allow('queues:work'),
       respond(async (name, request): Promise<GroupReport> => {
         requireGroupAccess(identityOf(request), name, await queues.topicsOf(name));
-        return queues.inspect(name, parseInput(partQuery, request.query, 'query'));
+        const report = await queues.inspect(name, parseInput(partQuery, request.query, 'query'));
+        // The group may have got other topics meanwhile.
+        requireGroupAccess(identityOf(request), name, [
+          ...report.topics,
+          ...report.unsettled.map(({ topic }) => topic),
+        ]);
+        return report;
       }),
     ],
     ...post(async (name, request) => {

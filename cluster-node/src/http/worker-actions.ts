@@ -14,7 +14,7 @@ import { workBatchSchema } from '@grapevine/shared/contracts/work-batch.ts';
 import { parseInput } from '@grapevine/shared/http/parse.ts';
 import { type Identity, requireScope } from '@grapevine/shared/identity/identity.ts';
 import { z } from 'zod';
-import type { QueueService } from '../queue-driver/queue-service.ts';
+import type { LeaseWait, QueueService } from '../queue-driver/queue-service.ts';
 import { requireGroupAccess } from './queue-access.ts';
 import { type RequestBatchOptions, respondToEach } from './request-batch.ts';
 
@@ -49,7 +49,7 @@ export class WorkerActions
   async lease({ identity, group, body, signal }: WorkerRequest): Promise<LeaseResponse> {
     const wait = parseInput(leaseRequestSchema, body, 'request');
     requireGroupAccess(identity, group, await this.#queues.topicsOf(group));
-    return this.#queues.lease(group, { ...wait, signal });
+    return this.#lease(identity, group, { ...wait, signal });
   }
 
   async settle({ identity, group, body }: WorkerRequest): Promise<SettleResponse> {
@@ -89,7 +89,21 @@ export class WorkerActions
     requireGroupAccess(identity, group, await this.#queues.topicsOf(group));
     const { results } = await this.#queues.settle(group, { settlements });
     // The worker has to learn what was settled. Its next request reports the error if that persists.
-    const { jobs } = await this.#queues.lease(group, { count, waitMs, signal }).catch(() => ({ jobs: [] }));
+    const { jobs } = await this.#lease(identity, group, { count, waitMs, signal }).catch(() => ({ jobs: [] }));
     return { results, jobs };
+  }
+
+  /** The group may get other topics while the request waits for its owner, so the jobs themselves are checked too. */
+  async #lease(identity: Identity, group: string, wait: LeaseWait): Promise<LeaseResponse> {
+    const response = await this.#queues.lease(group, wait);
+    const topics = response.jobs.map(({ message }) => message.topic);
+    try {
+      requireGroupAccess(identity, group, topics);
+    } catch (error) {
+      const settlements = response.jobs.map(({ receipt }) => ({ receipt, outcome: 'release' }) as const);
+      await this.#queues.settle(group, { settlements });
+      throw error;
+    }
+    return response;
   }
 }
