@@ -1,13 +1,13 @@
 import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
 import type { Job, LeaseRequestInput } from '@grapevine/shared/contracts/queue-api.ts';
 import type { StreamPorts } from '../messages/stream-ports.ts';
+import { handBack } from './hand-back.ts';
 
 /** If there are jobs, a node responds within this time, in milliseconds. */
 const jobsWithinMs = 1_000;
 
 /**
- * Leases jobs. Returns none if the worker has left or the service stops meanwhile. Jobs that are on their way by then are handed back: otherwise
- * they would wait until their leases end, which counts as a failed attempt.
+ * Leases jobs. Returns none if the worker has left or the service stops meanwhile. Jobs that are on their way by then are handed back.
  */
 export async function waitForJobs(
   { cluster: { queues }, clock, closing }: StreamPorts,
@@ -27,9 +27,8 @@ export async function waitForJobs(
   for (const end of ends) end.addEventListener('abort', abortSoon);
   try {
     const { jobs } = await queues.lease({ ...worker, signal: call.signal }, group, wait);
-    if (!hasEnded() || jobs.length === 0) return jobs;
-    const settlements = jobs.map(({ receipt }) => ({ receipt, outcome: 'release' }) as const);
-    await queues.settle({ ...worker, signal: undefined, deadlineMs: undefined }, group, { settlements });
+    if (!hasEnded()) return jobs;
+    await handBack(queues, worker, group, jobs);
     return [];
   } catch (error) {
     if (hasEnded()) return [];

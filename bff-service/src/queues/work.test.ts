@@ -4,10 +4,13 @@ import { PassThrough } from 'node:stream';
 import { after, before, test } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
 import { createClient } from '@connectrpc/connect';
+import { systemClock } from '@grapevine/shared/clock.ts';
 import { timeLeftHeader } from '@grapevine/shared/contracts/headers.ts';
+import { scopes } from '@grapevine/shared/identity/scopes.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { Outcome, Queues, SettlementResult } from '../generated/grapevine/v1/queues_pb.ts';
 import { type ServiceUnderTest, startServiceUnderTest } from '../service.fixture.ts';
+import { work } from './work.ts';
 
 let service: ServiceUnderTest;
 before(async () => {
@@ -142,3 +145,21 @@ for (const [end, run] of Object.entries(ends)) {
     await until('no job is in flight', async () => (await queues.inspect({ group: 'left' })).inFlight === 0);
   });
 }
+
+test('jobs that a failed stream has not sent yet are handed back', async () => {
+  for (const body of ['a', 'b', 'c']) await service.messages().publish({ message: { topic: 'cut', body } });
+  const caller = { identity: { subject: 'ada', scopes } };
+  const ports = {
+    cluster: service.client,
+    clock: systemClock,
+    closing: new AbortController().signal,
+    heartbeatMs: 100,
+  };
+  const requests = new PassThrough({ objectMode: true });
+  requests.write({ group: 'cut', credits: 3, settlements: [] });
+  const responses = work(ports, caller, requests);
+  await until('a job arrives', async () => (await responses.next()).value.job);
+  await responses.return();
+  const inFlight = async () => (await service.client.queues.inspect(caller, 'cut', { limit: 1 })).inFlight;
+  await until('only that job is in flight', async () => (await inFlight()) === 1, 10_000);
+});

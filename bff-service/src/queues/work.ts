@@ -1,10 +1,12 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
+import type { Job } from '@grapevine/shared/contracts/queue-api.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { WorkRequest, WorkResponseSchema } from '../generated/grapevine/v1/queues_pb.ts';
 import type { StreamPorts } from '../messages/stream-ports.ts';
 import { ReadAhead } from '../read-ahead.ts';
+import { handBack } from './hand-back.ts';
 import { groupOf, jobView, resultView, settlementsOf } from './jobs.ts';
 import { waitForJobs } from './wait-for-jobs.ts';
 
@@ -52,7 +54,8 @@ export async function* work(
       // Without open credits, no other call is waiting for jobs.
       const count = credits.open === 0 && settlements.length > 0 ? allowed(granted) : 0;
       credits.add(granted - count);
-      delivering ??= deliver(ports, { worker, group, credits, writer });
+      const delivery = { worker, group, credits, writer };
+      delivering ??= deliver(ports, delivery);
       // The end of the loop reports its error.
       delivering.catch((error: unknown) => writer.abort(error).catch(() => undefined));
       if (settlements.length === 0) continue;
@@ -61,8 +64,7 @@ export async function* work(
           ? { ...(await queues.settle(client, group, { settlements })), jobs: [] }
           : await queues.work(client, group, { settlements, count });
       const settled = reported.map(({ receipt }, i) => ({ receipt, result: resultView(results[i]) }));
-      await writer.write({ settled });
-      for (const job of jobs) await writer.write({ job: jobView(job) });
+      await send(ports, delivery, jobs, { settled });
       credits.add(count - jobs.length);
     }
     ended.abort();
@@ -139,7 +141,8 @@ interface Delivery {
   readonly writer: WritableStreamDefaultWriter<Response>;
 }
 
-async function deliver(ports: StreamPorts, { worker, group, credits, writer }: Delivery): Promise<void> {
+async function deliver(ports: StreamPorts, delivery: Delivery): Promise<void> {
+  const { worker, group, credits, writer } = delivery;
   const { heartbeatMs } = ports;
   const { signal } = worker;
   await writer.write({});
@@ -150,7 +153,26 @@ async function deliver(ports: StreamPorts, { worker, group, credits, writer }: D
     const jobs = count === 0 ? [] : await waitForJobs(ports, worker, group, { count, waitMs });
     credits.take(jobs.length);
     if (jobs.length === 0 && !signal.aborted) await writer.write({});
-    for (const job of jobs) await writer.write({ job: jobView(job) });
+    await send(ports, delivery, jobs);
+  }
+}
+
+/** Sends jobs, after `first` if there is one. If the stream fails meanwhile, hands back the rest. */
+async function send(
+  { cluster }: StreamPorts,
+  { worker, group, writer }: Delivery,
+  jobs: readonly Job[],
+  first?: Response,
+): Promise<void> {
+  let sent = 0;
+  try {
+    if (first !== undefined) await writer.write(first);
+    for (const job of jobs) {
+      await writer.write({ job: jobView(job) });
+      sent++;
+    }
+  } finally {
+    await handBack(cluster.queues, worker, group, jobs.slice(sent));
   }
 }
 
