@@ -1,3 +1,4 @@
+import { systemClock } from '@grapevine/shared/clock.ts';
 import { decodeCursor, encodeCursor } from '@grapevine/shared/contracts/cursor.ts';
 import type {
   GroupList,
@@ -7,6 +8,7 @@ import type {
   WaitingMessage,
 } from '@grapevine/shared/contracts/queue-api.ts';
 import { deadLetterTopic, jobKeyOf } from '@grapevine/shared/contracts/queue-headers.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { hlcFromHex, hlcMs, hlcToHex } from '@grapevine/shared/log/hlc.ts';
 import { GroupState } from '../queues/group-state.ts';
 import type { Place } from '../queues/records.ts';
@@ -16,6 +18,7 @@ import type { KeyValueReader } from '../store/key-value.ts';
 import type { TopicPlace } from '../views/postings.ts';
 import type { StoredEntry } from '../views/stored-entry.ts';
 import type { Views } from '../views/views.ts';
+import { BacklogDepths } from './backlog-depths.ts';
 import type { QueueDriver, QueueNode } from './queue-driver.ts';
 import type { GroupFilter } from './queue-service.ts';
 import { unsettledMessages } from './unsettled-messages.ts';
@@ -31,9 +34,11 @@ export interface GroupReportsParts {
 /** Describes groups: how much they have to do, and what each message waits for. */
 export class GroupReports {
   readonly #parts: GroupReportsParts;
+  readonly #depths: BacklogDepths;
 
   constructor(parts: GroupReportsParts) {
     this.#parts = parts;
+    this.#depths = new BacklogDepths(parts.store, systemClock);
   }
 
   /**
@@ -62,6 +67,8 @@ export class GroupReports {
     const page: { readonly message: WaitingMessage; readonly cursor: string }[] = [];
     let next: string | undefined;
     for await (const place of unsettledMessages(store, this.#stateOf(group), start)) {
+      // Only the owner knows why messages wait.
+      if (driver.queues.inFlight(group) === undefined) throw moved(group);
       const message = this.#describe(group, place);
       if (message === undefined) continue;
       // One more than the page shows that there is another one.
@@ -83,21 +90,11 @@ export class GroupReports {
     const ownerOrigin = driver.hasQuorum ? driver.queues.ownerOf(group) : undefined;
     const owner =
       node.members().find(({ origin, state: now }) => origin === ownerOrigin && now === 'alive')?.name ?? null;
-    const { depth, oldestMs } = await this.#backlog(state);
-    const { depth: deadLetters } = await this.#backlog(this.#stateOf(deadLetterTopic(group)));
+    const { depth, oldestMs } = await this.#depths.of(state);
+    const { depth: deadLetters } = await this.#depths.of(this.#stateOf(deadLetterTopic(group)));
     const inFlight = driver.queues.inFlight(group) ?? null;
     const rules = { topics: [...topics], isOrdered, maxAttempts, maxInFlight, isPaused };
     return { group, owner, ...rules, depth, oldestMs, retrying: state.retrying, deadLetters, inFlight };
-  }
-
-  async #backlog(state: GroupState): Promise<{ readonly depth: number; readonly oldestMs: number | null }> {
-    let depth = 0;
-    let oldestMs: number | null = null;
-    for await (const { hlc } of unsettledMessages(this.#parts.store, state)) {
-      oldestMs ??= hlcMs(hlc);
-      depth++;
-    }
-    return { depth, oldestMs };
   }
 
   #stateOf(group: string): GroupState {
@@ -136,6 +133,10 @@ export class GroupReports {
         return { why: reason.kind };
     }
   }
+}
+
+function moved(group: string): GrapevineError {
+  return new GrapevineError('UNAVAILABLE', `The group ${group} is moving to another node.`, { retryAfterSeconds: 1 });
 }
 
 /** Throws `INVALID_CURSOR`. */
