@@ -58,6 +58,8 @@ export interface ScriptedNode extends AsyncDisposable {
   readonly asked: string[];
   /** Further members that the node reports. */
   readonly others: string[];
+  /** Those of them that it reports as dead. */
+  readonly dead: Set<string>;
 }
 
 /**
@@ -71,10 +73,11 @@ export async function startScriptedNode(
 ): Promise<ScriptedNode> {
   const asked: string[] = [];
   const others = [...named];
+  const dead = new Set<string>();
   const server: ListeningServer = await listen(
     createServer((request, response) => {
       if (request.url === '/v1/members') {
-        const members = [ownUrl() ?? server.url, ...others].map(memberAt);
+        const members = [ownUrl() ?? server.url, ...others].map((url, i) => memberAt(url, i, dead.has(url)));
         response.setHeader('content-type', 'application/json').end(JSON.stringify({ self: 'node-0', members }));
         return;
       }
@@ -83,10 +86,11 @@ export async function startScriptedNode(
     }),
     { name: 'scripted', host: '127.0.0.1', port: 0, portFlag: '-', drainMs: 0 },
   );
-  return { url: server.url, asked, others, [Symbol.asyncDispose]: () => server.stop() };
+  return { url: server.url, asked, others, dead, [Symbol.asyncDispose]: () => server.stop() };
 }
 
-function memberAt(http: string, index: number): Member {
+function memberAt(http: string, index: number, isDead: boolean): Member {
+  const state = isDead ? 'dead' : 'alive';
   const counters = { bootEpoch: 1, incarnation: 1, heartbeat: 1, versions: { lowest: 1, highest: 1 }, messages: 0 };
-  return { name: `node-${index}`, origin: '0'.repeat(32), http, udp: '127.0.0.1:9', state: 'alive', ...counters };
+  return { name: `node-${index}`, origin: '0'.repeat(32), http, udp: '127.0.0.1:9', state, ...counters };
 }

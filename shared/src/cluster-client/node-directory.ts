@@ -21,6 +21,8 @@ const togetherMs = 100;
 const momentMs = 5;
 /** Nodes to try in one refresh. */
 const maxAttempts = 4;
+/** Shortest time in milliseconds between two questions to nodes that are reported as dead: longer than one can take. */
+const secondOpinionMs = 2_000;
 
 export interface DirectoryOptions {
   readonly seeds: readonly string[];
@@ -39,6 +41,7 @@ export class NodeDirectory {
   readonly #channels = new Map<string, NodeChannel>();
   #refreshing: Promise<boolean> | undefined;
   #refreshedAtMs = Number.NEGATIVE_INFINITY;
+  #secondOpinionAtMs = Number.NEGATIVE_INFINITY;
   #known = false;
   /** Why the last node did not accept this service; undefined if it did. */
   refusal: NotAccepted | undefined;
@@ -142,6 +145,7 @@ export class NodeDirectory {
         const { members, forgotten } = await this.#options.fetchMembers(channel);
         this.refusal = undefined;
         this.#learn(members, forgotten);
+        void this.#askOtherSide(members);
         return true;
       } catch (error) {
         // `fetchMembers` has recorded the failure in the node's health. The next node may respond.
@@ -150,6 +154,21 @@ export class NodeDirectory {
     }
     this.#reopenSeeds();
     return false;
+  }
+
+  /**
+   * A node that is cut off reports all others as dead, and would from then on be the only one that is asked. So if most members seem dead, one
+   * of these is asked too, and the larger side counts.
+   */
+  async #askOtherSide(reported: readonly Member[]): Promise<void> {
+    const { clock, random, fetchMembers } = this.#options;
+    const dead = [...this.#channels.values()].filter(({ state }) => state === 'dead');
+    if (dead.length <= countAlive(reported) || clock.monotonicMs() < this.#secondOpinionAtMs + secondOpinionMs) return;
+    this.#secondOpinionAtMs = clock.monotonicMs();
+    const channel = dead[random.below(dead.length)];
+    const other = channel && (await fetchMembers(channel).catch(() => undefined));
+    if (other !== undefined && countAlive(other.members) > countAlive(reported))
+      this.#learn(other.members, other.forgotten);
   }
 
   #learn(members: readonly Member[], forgotten: MembersResponse['forgotten']): void {
@@ -196,6 +215,10 @@ export class NodeDirectory {
   #ageMs(): number {
     return this.#options.clock.monotonicMs() - this.#refreshedAtMs;
   }
+}
+
+function countAlive(members: readonly Member[]): number {
+  return members.filter(({ state }) => state === 'alive').length;
 }
 
 /** Ranks nodes by their names, which are the same for every process. Addresses are not: a node can have several. */
