@@ -1,6 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { until } from '@grapevine/test/fixtures/until.ts';
+import { partialFailureHeader } from '../contracts/headers.ts';
+import { GrapevineError } from '../errors/grapevine-error.ts';
+import { errorHeaders } from '../errors/problem.ts';
+import { sendProblem } from '../http/problem-handler.ts';
 import { ada, clientFor, startScriptedNode } from './cluster-client.fixture.ts';
 
 test('workers that wait for jobs delay neither each other nor a settlement, and share their checks of the node', async (t) => {
@@ -25,4 +29,27 @@ test('workers that wait for jobs delay neither each other nor a settlement, and 
   for (const response of waiting) response.end('{"jobs":[]}');
   assert.deepEqual(await leases, Array(workers).fill({ status: 'fulfilled', value: { jobs: [] } }));
   assert.ok(checks() < workers / 4, `${checks()} checks`);
+});
+
+test('a worker continues at the new owner when the one that it knows has lost its majority', async (t) => {
+  const notOwner = new GrapevineError('NOT_OWNER', 'Another node.', { extensions: { owner: 'node-0' } });
+  const script = [notOwner, undefined, new GrapevineError('NO_QUORUM', 'Cut off.'), undefined];
+  await using node = await startScriptedNode((request, response) => {
+    const error = script.shift();
+    if (error === undefined) response.end('{"jobs":[]}');
+    else sendProblem(request, response, error);
+  });
+  const client = clientFor([node.url]);
+  t.after(() => client.stop());
+  for (let i = 0; i < 2; i++) assert.deepEqual(await client.queues.lease(ada, 'jobs', {}), { jobs: [] });
+  assert.deepEqual(script, []);
+});
+
+test('an owner that cannot be reached is no reason for a gateway to reject other requests', async (t) => {
+  await using node = await startScriptedNode((_request, response) => response.destroy());
+  const client = clientFor([node.url]);
+  t.after(() => client.stop());
+  const error = await client.queues.lease(ada, 'jobs', {}).catch((thrown) => thrown);
+  assert.ok(error.status >= 500, error.code);
+  assert.deepEqual([error.extensions.group, errorHeaders(error)[partialFailureHeader]], ['jobs', '1']);
 });

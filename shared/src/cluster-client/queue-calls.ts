@@ -20,6 +20,7 @@ import {
   workResponseSchema,
 } from '../contracts/queue-api.ts';
 import { topicSegment } from '../contracts/topic-name.ts';
+import { definedOnly } from '../defined-only.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
 import type { Caller } from './caller.ts';
 import type { Call, ClusterCalls } from './cluster-calls.ts';
@@ -106,7 +107,27 @@ export class QueueCalls {
     };
   }
 
+  /** Errors name the group, which also tells gateways that they affect nothing else. */
   async #call<Schema extends z.ZodType>(
+    caller: Caller,
+    group: string,
+    schema: Schema,
+    callNow: () => Call,
+  ): Promise<z.output<Schema>> {
+    try {
+      return await this.#callOwner(caller, group, schema, callNow);
+    } catch (error) {
+      if (!(error instanceof GrapevineError) || error.status < 500) throw error;
+      const { code, message, retryAfterSeconds, extensions, cause } = error;
+      throw new GrapevineError(code, message, {
+        ...definedOnly({ retryAfterSeconds }),
+        extensions: { ...extensions, group },
+        cause,
+      });
+    }
+  }
+
+  async #callOwner<Schema extends z.ZodType>(
     caller: Caller,
     group: string,
     schema: Schema,
@@ -178,10 +199,17 @@ function ownerIn(error: unknown): string | undefined {
   return typeof owner === 'string' ? owner : undefined;
 }
 
-/** Whether a node may have stopped or been renamed. */
+/** Whether a node may have stopped, been renamed or been cut off, so that another one has its groups. */
 function isUnreachable(error: unknown): boolean {
   return error instanceof GrapevineError && unreachable.has(error.code);
 }
 
 /** `NOT_FOUND`: no node has this name any more. */
-const unreachable: ReadonlySet<string> = new Set(['UNAVAILABLE', 'UPSTREAM_TIMEOUT', 'UPSTREAM_FAILED', 'NOT_FOUND']);
+const unreachable: ReadonlySet<string> = new Set([
+  'UNAVAILABLE',
+  'UPSTREAM_TIMEOUT',
+  'UPSTREAM_FAILED',
+  'NOT_FOUND',
+  'NO_QUORUM',
+  'INTERNAL_AUTH_FAILED',
+]);

@@ -22,7 +22,7 @@ export const timeLeftHeader = 'grapevine-time-left';
 export const costHeader = 'grapevine-cost';
 
 /**
- * Marks an error that affects only a part of an API and that every instance would return, such as `NO_QUORUM`. The gateway's breaker does not
+ * Marks an error that affects only a part of an API and that every instance would return, such as those of one work queue. The gateway's breaker does not
  * count it, because it would reject all other requests too.
  */
 export const partialFailureHeader = 'grapevine-partial-failure';

@@ -36,10 +36,10 @@ export function problemHeaders(error: GrapevineError): Record<string, string> {
 }
 
 /** Response headers that belong to an error, in whatever format it is sent. */
-export function errorHeaders({ code, retryAfterSeconds }: GrapevineError): Record<string, string> {
+export function errorHeaders({ code, retryAfterSeconds, extensions }: GrapevineError): Record<string, string> {
   const headers: Record<string, string> = {};
   if (retryAfterSeconds !== undefined) headers['retry-after'] = String(retryAfterSeconds);
-  if (code === 'NO_QUORUM') headers[partialFailureHeader] = '1';
+  if (code === 'NO_QUORUM' || extensions['group'] !== undefined) headers[partialFailureHeader] = '1';
   return headers;
 }
 
