@@ -212,8 +212,12 @@ export class ClusterNode implements NodeService, Stoppable {
     };
   }
 
+  get canWrite(): boolean {
+    return this.#diskTrouble() === undefined;
+  }
+
   unready(): string | undefined {
-    const trouble = this.#parts.disk?.refusal?.message ?? this.replica.trouble;
+    const trouble = this.#diskTrouble();
     if (trouble !== undefined) return `This node cannot write to its disk: ${trouble}`;
     return this.#rejectionReason();
   }
@@ -269,6 +273,10 @@ export class ClusterNode implements NodeService, Stoppable {
     if (reason !== undefined) throw new GrapevineError('UNAVAILABLE', reason, { retryAfterSeconds: 1 });
     this.#requireDisk();
     return this.#publisher.writeRecord(record, concern);
+  }
+
+  #diskTrouble(): string | undefined {
+    return this.#parts.disk?.refusal?.message ?? this.replica.trouble;
   }
 
   #requireDisk(): void {

@@ -19,8 +19,7 @@ import { DecodeError } from '@grapevine/shared/log/decode-error.ts';
 import { hashAt, hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { z } from 'zod';
 import type { PeerTree } from '../forks/find-fork.ts';
-import type { VoteQuestion } from '../queue-driver/voters.ts';
-import type { VoteResponse } from '../queues/voter.ts';
+import type { Vote, VoteQuestion } from '../queue-driver/voters.ts';
 import { FrameDecoder } from '../wire/segment-frames.ts';
 
 /** Maximum size of a JSON response, in bytes. The heads of 1,024 origins take less than 512 KiB. */
@@ -131,7 +130,7 @@ export class PeerClient {
   }
 
   /** Returns the peer's vote on claims to groups. Returns undefined if its release has no work queues. */
-  async vote(request: VoteQuestion): Promise<VoteResponse | undefined> {
+  async vote(request: VoteQuestion): Promise<Vote | undefined> {
     const body = await this.#call('/v1/queue-votes', voteResponseSchema, JSON.stringify(request));
     return body && { ...body, vector: decodeToken(body.vector) };
   }

@@ -21,7 +21,7 @@ export function voteRoutes(queues: QueueService): Router {
 
 function vote(queues: QueueService): RequestHandler {
   return (request, response) => {
-    const { requestId, agreed, vector, isRecovering } = queues.vote(
+    const { requestId, agreed, vector, isRecovering, doubts } = queues.vote(
       parseInput(voteRequestSchema, request.body, 'request'),
     );
     const body: z.infer<typeof voteResponseSchema> = {
@@ -29,6 +29,7 @@ function vote(queues: QueueService): RequestHandler {
       agreed: [...agreed],
       vector: encodeToken(vector),
       isRecovering,
+      doubts: [...doubts],
     };
     sendJson(response, 200, body);
   };

@@ -43,6 +43,7 @@ export function openQueues({ settings, node, store, ...parts }: OpenQueuesParts)
   if (voters.length === 0) return undefined;
   const queueNode: QueueNode = {
     hasJoined: () => node.replica.hasJoined,
+    canWrite: () => node.canWrite,
     flushed: () => node.replica.flushed.vector,
     members: () => node.replica.members(),
     heldBy: (origin) => node.replica.heldBy(origin),

@@ -27,7 +27,7 @@ import { isGone } from './gone-messages.ts';
 import { QueueCounts } from './queue-counts.ts';
 import type { RecentMessages } from './recent-messages.ts';
 import { readQueueRecords } from './stored-records.ts';
-import { type AskVoter, type VoteQuestion, Voters } from './voters.ts';
+import { type AskVoter, type Vote, type VoteQuestion, Voters } from './voters.ts';
 
 export interface QueueDriverOptions {
   readonly name: string;
@@ -45,6 +45,8 @@ export interface QueueDriverOptions {
 export interface QueueNode {
   /** Whether this node knows that its own log is complete. */
   hasJoined(): boolean;
+  /** Whether its disk accepts writes. */
+  canWrite(): boolean;
   /** What is on disk of each log. */
   flushed(): Vector;
   members(): readonly MemberDigest[];
@@ -130,6 +132,9 @@ export class QueueDriver implements Stoppable {
       name: options.name,
       voters: options.voters,
       members: () => node.members(),
+      canWrite: () => node.canWrite(),
+      isUsed: () => this.#queues?.isUsed ?? false,
+      clock: parts.clock,
       isRecovering: () => this.#queues?.isRecovering ?? false,
       ask: (voter, request, timeoutMs) => {
         const { name, boot } = options;
@@ -163,6 +168,12 @@ export class QueueDriver implements Stoppable {
     return this.#voters.isMajority(this.#available);
   }
 
+  /** Whether this node delivers the messages of a group, or could soon. Otherwise workers should not wait here. */
+  isWorthWaiting(group: string): boolean {
+    const isFit = this.#available.includes(this.nodeName) && this.hasQuorum;
+    return isFit || this.queues.mayDeliver(group, this.now().monotonicMs);
+  }
+
   /** Why there are too few. */
   get missingVoters(): string {
     return this.#voters.explainMissing(this.#available);
@@ -183,7 +194,7 @@ export class QueueDriver implements Stoppable {
     if (this.#queues === undefined) this.#start(nowMs);
     if (this.#queues === undefined) return;
     const { name } = this.#parts.options;
-    const available = this.#voters.available(nowMs).filter((voter) => !this.#isLeaving || voter !== name);
+    const available = this.#voters.available().filter((voter) => !this.#isLeaving || voter !== name);
     if (available.join() === this.#available.join()) return;
     this.#available = available;
     this.#step({ type: 'nodes', available });
@@ -213,11 +224,12 @@ export class QueueDriver implements Stoppable {
   }
 
   /** Responds to another node that claims groups. Throws `UNAVAILABLE` while this node is starting. */
-  vote({ leaving, ...request }: VoteQuestion): VoteResponse {
+  vote({ leaving, ...request }: VoteQuestion): Vote {
     if (leaving !== undefined) this.#voters.noteLeaving(leaving.name, leaving.boot);
     this.#vote = undefined;
     this.#step({ type: 'vote-request', from: '', request });
-    if (this.#vote !== undefined) return this.#vote;
+    const vote = this.#vote as VoteResponse | undefined;
+    if (vote !== undefined) return { ...vote, doubts: this.#voters.doubts() };
     throw new GrapevineError('UNAVAILABLE', 'This node does not vote yet, because it is starting.', {
       retryAfterSeconds: 1,
     });

@@ -9,8 +9,7 @@ import type {
   SettleRequest,
   SettleResponse,
 } from '@grapevine/shared/contracts/queue-api.ts';
-import type { VoteResponse } from '../queues/voter.ts';
-import type { VoteQuestion } from './voters.ts';
+import type { Vote, VoteQuestion } from './voters.ts';
 
 /** How a worker waits. */
 export interface LeaseWait {
@@ -46,7 +45,7 @@ export interface QueueService {
   /** Returns the groups that this node knows and that the caller may see. Any node can serve it. */
   list(part: ListPart, isVisible: GroupFilter): Promise<GroupList>;
   /** Responds to another node that claims groups. */
-  vote(request: VoteQuestion): VoteResponse;
+  vote(request: VoteQuestion): Vote;
   /** Ends all waits of workers, because this node is stopping. */
   endWaits(): void;
 }

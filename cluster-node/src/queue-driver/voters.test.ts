@@ -4,16 +4,20 @@ import { setImmediate as turn } from 'node:timers/promises';
 import { record } from '../core/member.fixture.ts';
 import { Voters } from './voters.ts';
 
-const vote = { requestId: 0, agreed: [], vector: new Map(), isRecovering: false };
+const vote = { requestId: 0, agreed: [], vector: new Map(), isRecovering: false, doubts: [] };
 
 /** The voters as `node-1` sees them. The other one responds with `response`. */
 function votersWith(response) {
   const other = { member: record(2), questions: 0 };
+  let timeMs = 0;
   const voters = new Voters({
     name: 'node-1',
     voters: ['node-1', 'node-2'],
     members: () => [record(1), other.member],
     isRecovering: () => false,
+    canWrite: () => true,
+    isUsed: () => false,
+    clock: { monotonicMs: () => timeMs },
     ask: async () => {
       other.questions++;
       return response;
@@ -21,9 +25,10 @@ function votersWith(response) {
     onResponse: () => {},
   });
   const availableAt = async (nowMs) => {
-    voters.available(nowMs);
+    timeMs = nowMs;
+    voters.available();
     await turn();
-    return voters.available(nowMs);
+    return voters.available();
   };
   return { other, availableAt };
 }

@@ -1,17 +1,19 @@
+import type { Clock } from '@grapevine/shared/clock.ts';
 import { majorityOf, type VoteRequest, type VoteResponse } from '../queues/voter.ts';
 import type { MemberDigest } from '../wire/messages.ts';
+import { type Doubts, VoterFitness } from './voter-fitness.ts';
 
 /** `leaving`: the node that asks, if it is about to stop. */
 export interface VoteQuestion extends VoteRequest {
   readonly leaving?: { readonly name: string; readonly boot: number } | undefined;
 }
 
+export interface Vote extends VoteResponse {
+  readonly doubts: Doubts;
+}
+
 /** Returns the vote of a member; undefined if it belongs to a release without work queues. Rejects if it does not respond in time. */
-export type AskVoter = (
-  voter: MemberDigest,
-  request: VoteQuestion,
-  timeoutMs: number,
-) => Promise<VoteResponse | undefined>;
+export type AskVoter = (voter: MemberDigest, request: VoteQuestion, timeoutMs: number) => Promise<Vote | undefined>;
 
 export interface VotersParts {
   /** The name of this node. */
@@ -21,6 +23,10 @@ export interface VotersParts {
   members(): readonly MemberDigest[];
   /** Whether this node abstains. */
   isRecovering(): boolean;
+  canWrite(): boolean;
+  /** Whether any group has ever had an owner. Otherwise voters need not watch each other. */
+  isUsed(): boolean;
+  readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly ask: AskVoter;
   readonly onResponse: (voter: string, response: VoteResponse) => void;
 }
@@ -29,8 +35,10 @@ export interface VotersParts {
 const timeoutMs = 2_000;
 /** Time between two questions to a voter that has not voted since its start, for example because its release has no work queues. */
 const probeMs = 10_000;
-/** The same for a voter that abstains, which usually takes less than a second. */
-const recoveryProbeMs = 200;
+/** The same for a voter that abstains or is in doubt, which usually ends within a second. */
+const doubtProbeMs = 200;
+/** The same between voters in a healthy cluster, if they have no claims to ask about. */
+const watchMs = 1_000;
 
 /** Calls the other voters, and knows which of them can own groups. Owners are always voters, so their number is limited. */
 export class Voters {
@@ -41,13 +49,15 @@ export class Voters {
   readonly #incapable = new Map<string, number>();
   /** Voters whose last response said that they abstain. */
   readonly #recovering = new Set<string>();
-  /** When the process of a voter was last asked whether it votes. */
-  readonly #probed = new Map<string, { readonly bootEpoch: number; readonly atMs: number }>();
+  readonly #fitness: VoterFitness;
+  /** When the process of a voter was last asked. */
+  readonly #asked = new Map<string, { readonly bootEpoch: number; readonly atMs: number }>();
   /** Voters that are about to stop, with the start of their processes. */
   readonly #leaving = new Map<string, number>();
 
   constructor(parts: VotersParts) {
     this.#parts = parts;
+    this.#fitness = new VoterFitness(parts.name, parts.voters);
   }
 
   /** The other voters that are members. */
@@ -61,18 +71,25 @@ export class Voters {
   }
 
   /** The voters that run and can own groups, this node included if it is one. Asks those of which that is not known. */
-  available(nowMs: number): readonly string[] {
+  available(): readonly string[] {
     const { name, voters } = this.#parts;
     const isCapable = (voter: MemberDigest): boolean => this.#capable.get(voter.name) === voter.bootEpoch;
     const running = this.others().filter(
       (voter) => voter.state === 'alive' && this.#leaving.get(voter.name) !== voter.bootEpoch,
     );
+    const isVoter = voters.includes(name);
     for (const voter of running) {
-      if (!isCapable(voter)) this.#probe(voter, nowMs, probeMs);
-      else if (this.#abstains(voter.name)) this.#probe(voter, nowMs, recoveryProbeMs);
+      if (!isCapable(voter)) this.#probe(voter, probeMs);
+      else if (this.#abstains(voter.name) || this.#fitness.isInDoubt(voter.name)) this.#probe(voter, doubtProbeMs);
+      else if (isVoter && this.#parts.isUsed()) this.#probe(voter, watchMs);
     }
     const capable = running.filter(isCapable).map((voter) => voter.name);
-    return [...(voters.includes(name) ? [name] : []), ...capable].sort();
+    return this.#fitness.fitAmong([...(isVoter ? [name] : []), ...capable].sort(), this.doubts());
+  }
+
+  /** The voters that this node considers unfit to own groups. */
+  doubts(): Doubts {
+    return this.#fitness.ownDoubts(this.#parts.canWrite(), this.#parts.clock.monotonicMs());
   }
 
   /** A voter that is about to stop should own nothing any more. */
@@ -89,11 +106,10 @@ export class Voters {
     const old = missing.filter(isOld);
     const needed = `Of the voters ${voters.join(', ')}, ${majorityOf(voters.length)} have to run`;
     if (old.length > 0) return `${needed} a release with work queues; ${old.join(', ')} run an earlier one.`;
-    const unreachable = missing.length === 0 ? '' : `; ${missing.join(', ')} cannot be reached`;
     const abstaining = available
       .filter((voter) => this.#abstains(voter))
       .map((voter) => `; ${voter} may have lost data and abstains until it has that of the others`);
-    return `${needed}${unreachable}${abstaining.join('')}.`;
+    return `${needed}${[...missing.map((voter) => `; ${this.#explain(voter)}`), ...abstaining].join('')}.`;
   }
 
   /** Whether enough of the available voters vote. */
@@ -101,19 +117,28 @@ export class Voters {
     return available.filter((voter) => !this.#abstains(voter)).length >= majorityOf(this.#parts.voters.length);
   }
 
+  #explain(voter: string): string {
+    if (voter !== this.#parts.name) {
+      return this.#fitness.doubtsItself(voter)
+        ? `${voter} cannot write to its disk or reach the others`
+        : `${voter} cannot be reached`;
+    }
+    return this.#parts.canWrite() ? `${voter} is cut off from the others` : `${voter} cannot write to its disk`;
+  }
+
   #abstains(voter: string): boolean {
     return voter === this.#parts.name ? this.#parts.isRecovering() : this.#recovering.has(voter);
   }
 
-  #probe(voter: MemberDigest, nowMs: number, everyMs: number): void {
-    const { name, bootEpoch } = voter;
-    const last = this.#probed.get(name);
-    if (last?.bootEpoch === bootEpoch && nowMs < last.atMs + everyMs) return;
-    this.#probed.set(name, { bootEpoch, atMs: nowMs });
+  #probe(voter: MemberDigest, everyMs: number): void {
+    const last = this.#asked.get(voter.name);
+    if (last?.bootEpoch === voter.bootEpoch && this.#parts.clock.monotonicMs() < last.atMs + everyMs) return;
     this.#ask(voter, { requestId: 0, claims: [] });
   }
 
   #ask(voter: MemberDigest, request: VoteRequest): void {
+    const { clock } = this.#parts;
+    this.#asked.set(voter.name, { bootEpoch: voter.bootEpoch, atMs: clock.monotonicMs() });
     this.#parts.ask(voter, request, timeoutMs).then(
       (response) => {
         if (response === undefined) {
@@ -121,13 +146,15 @@ export class Voters {
           return;
         }
         this.#capable.set(voter.name, voter.bootEpoch);
+        this.#fitness.responded(voter.name, response.doubts);
         if (response.isRecovering) this.#recovering.add(voter.name);
         else this.#recovering.delete(voter.name);
         this.#parts.onResponse(voter.name, response);
       },
-      // No response is no vote. The failure detector reports members that do not respond.
+      // No response is no vote.
       () => {
-        this.#probed.delete(voter.name);
+        this.#asked.delete(voter.name);
+        this.#fitness.failed(voter.name, clock.monotonicMs());
       },
     );
   }

@@ -18,7 +18,6 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { ClosedLogs } from '../closed-logs/closed-logs.ts';
 import type { Delivery, Outcome } from '../queues/events.ts';
 import { preferredOwner, slotOf } from '../queues/slots.ts';
-import type { VoteResponse } from '../queues/voter.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import { messageJson } from '../views/message-json.ts';
 import type { CompleteEntry } from '../views/stored-entry.ts';
@@ -29,7 +28,7 @@ import type { QueueDriver, QueueNode, QueueRequest, QueueResponse } from './queu
 import type { GroupFilter, LeaseWait, QueueService } from './queue-service.ts';
 import { fencingToken, parseReceipt, receiptText } from './receipts.ts';
 import { SettlementBatches } from './settlement-batches.ts';
-import type { VoteQuestion } from './voters.ts';
+import type { Vote, VoteQuestion } from './voters.ts';
 
 export interface WorkerRequestsParts extends JobMessagesParts {
   readonly driver: QueueDriver;
@@ -87,7 +86,8 @@ export class WorkerRequests implements QueueService {
     const leftMs = (): number => Math.max(0, deadlineMs - performance.now());
     const signals = [signal, this.#stop.signal];
     for (;;) {
-      const request = (): QueueRequest => ({ type: 'lease', group, count, timeoutMs: leftMs() });
+      const timeoutMs = (): number => (this.#parts.driver.isWorthWaiting(group) ? leftMs() : 0);
+      const request = (): QueueRequest => ({ type: 'lease', group, count, timeoutMs: timeoutMs() });
       const response = await this.#request(request, waitMs, signals);
       const deliveries = response.type === 'leased' ? response.deliveries : [];
       const topics = this.#parts.driver.queues.state(group)?.rules.topics ?? [];
@@ -135,7 +135,7 @@ export class WorkerRequests implements QueueService {
     await this.#confirmed({ type: 'extend', group, receipts: [] });
     const { driver } = this.#parts;
     // Otherwise every message would seem to wait for a worker.
-    if (!driver.hasQuorum) throw noQuorum(driver);
+    if (!driver.hasQuorum || !driver.isWorthWaiting(group)) throw noQuorum(driver);
     return this.#reports.report(group, part);
   }
 
@@ -143,7 +143,7 @@ export class WorkerRequests implements QueueService {
     return this.#reports.list(part, isVisible);
   }
 
-  vote(request: VoteQuestion): VoteResponse {
+  vote(request: VoteQuestion): Vote {
     const { driver, closedLogs } = this.#parts;
     const vote = driver.vote(request);
     return { ...vote, vector: closedLogs.summarise(vote.vector) };

@@ -20,6 +20,10 @@ export class ClaimBoard {
     if (isHigher(to, this.#released.get(to.slot))) this.#released.set(to.slot, to);
   }
 
+  get isEmpty(): boolean {
+    return this.#highest.size === 0;
+  }
+
   highest(slot: number): Claim | undefined {
     return this.#highest.get(slot);
   }

@@ -121,6 +121,11 @@ export class Queues {
     return this.#voter.isRecovering;
   }
 
+  /** Whether any group has ever had an owner. */
+  get isUsed(): boolean {
+    return !this.#board.isEmpty;
+  }
+
   /** Whether this node owns any groups. */
   get isOwner(): boolean {
     return this.#tenures.size > 0;

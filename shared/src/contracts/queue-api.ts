@@ -207,4 +207,6 @@ export const voteResponseSchema = z.object({
   agreed: z.array(count),
   vector: z.string(),
   isRecovering: z.boolean(),
+  /** The voters that this one considers unfit to own groups. */
+  doubts: z.array(z.string()),
 });

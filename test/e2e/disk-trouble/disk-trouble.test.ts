@@ -8,6 +8,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { promisify } from 'node:util';
+import { scopes } from '@grapevine/shared/identity/scopes.ts';
 import { freeBasePort } from '../../fixtures/free-base-port.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
@@ -15,6 +16,7 @@ import { errorOf, request } from '../clients.ts';
 import { grapevine } from '../command.ts';
 import { untilRootsEqual } from '../node-api.ts';
 import { NodeFamily, type NodeFamilyOptions, type NodeProcess } from '../node-process.ts';
+import { names, startQueueNodes } from '../queues/queue-nodes.ts';
 import { Injection } from './injection.ts';
 
 const run = promisify(execFile);
@@ -64,6 +66,25 @@ async function requireAll(acknowledged: ReadonlySet<string>, ...nodes: readonly 
 }
 
 describe('a node whose disk', () => {
+  test('is full leaves its work queues to the other voters', async () => {
+    await using own = new AsyncDisposableStack();
+    const wrapper = inNamespace(`mount -t tmpfs -o size=${diskBytes} none "$1"`);
+    const { family: voters, nodes, client } = await startQueueNodes(own, { wrapper });
+    const caller = { identity: { subject: 'worker', scopes } };
+    const inspect = () => client.queues.inspect(caller, 'jobs', { limit: 1 });
+    const { owner } = await until('the group has an owner', inspect);
+    const number = names.indexOf(owner) + 1;
+    const [full, other] = [nodes[number - 1], nodes[number % 3]];
+    const ballast = join(voters.folder(number), 'ballast');
+    await assert.rejects(beside(full, 'dd', 'if=/dev/zero', `of=${ballast}`, 'bs=64k'), /No space left/);
+    await other.api.publish({ messages: messages(1, 'ballast') });
+    await until('the node knows', async () => /free space/.test((await unready(full)) ?? ''));
+    await other.api.publish({ messages: [{ topic: 'jobs', body: 'later' }] });
+    const lease = async () => (await client.queues.lease(caller, 'jobs', { waitMs: 1_000 })).jobs[0];
+    assert.equal((await until('another voter delivers', lease)).message.body, 'later');
+    assert.notEqual((await inspect()).owner, owner);
+  });
+
   test('is full rejects publishes, continues to read and gossip, and accepts them when there is space', async () => {
     const nodes = await family({ wrapper: inNamespace(`mount -t tmpfs -o size=${diskBytes} none "$1"`) });
     const [full, other] = [await nodes.start(1), await nodes.start(2)];

@@ -6,18 +6,18 @@ import { systemRandom } from '@grapevine/shared/random.ts';
 import { freeBasePort } from '../../fixtures/free-base-port.ts';
 import { readIdentityKey } from '../../fixtures/key-files.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
-import { NodeFamily } from '../node-process.ts';
+import { NodeFamily, type NodeFamilyOptions } from '../node-process.ts';
 
 export const names = ['node-1', 'node-2', 'node-3'];
 
 export type QueueNodes = Awaited<ReturnType<typeof startQueueNodes>>;
 
 /** Starts three voters and a client for them, as a BFF has one. */
-export async function startQueueNodes(resources: AsyncDisposableStack) {
+export async function startQueueNodes(resources: AsyncDisposableStack, options: Partial<NodeFamilyOptions> = {}) {
   const { path: dataDir } = resources.use(await temporaryFolder());
   const basePort = await freeBasePort(3);
   const environment = { GRAPEVINE_NODE__QUEUES__VOTERS: JSON.stringify(names) };
-  const family = resources.use(await NodeFamily.create({ dataDir, basePort, environment }));
+  const family = resources.use(await NodeFamily.create({ dataDir, basePort, environment, ...options }));
   const nodes = await Promise.all([1, 2, 3].map((number) => family.start(number)));
   const client = new ClusterClient({
     name: 'bff-service',
