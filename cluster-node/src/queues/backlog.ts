@@ -40,10 +40,13 @@ export class Backlog {
   readonly #schedule: Pick<Schedule, 'postponed'>;
   readonly #messages = new PlaceMap<Message>();
   readonly #lanes: readonly LaneProgress[];
+  readonly #scheduledLane: LaneProgress | undefined;
   /** In an ordered group, what did not fit into memory of keys with many messages. */
   readonly #overflow = new KeyOverflow();
   /** The repeated ones among the messages, by key. */
   readonly #repeated = new Map<string, Set<Message>>();
+  /** How many of the messages are repeated, with or without a key. */
+  #repeatedCount = 0;
   /** The earliest time of the scheduled messages that did not fit into memory. */
   #skippedFromMs = Number.POSITIVE_INFINITY;
 
@@ -55,6 +58,7 @@ export class Backlog {
     const lanes: Lane[] = state.rules.isOrdered ? ['all'] : [0, 1, 2, 'scheduled'];
     const after = state.floor();
     this.#lanes = lanes.map((lane) => ({ lane, after, loaded: 0, isAtEnd: false }));
+    this.#scheduledLane = this.#lanes.find(({ lane }) => lane === 'scheduled');
   }
 
   get(place: Place): Message | undefined {
@@ -83,26 +87,28 @@ export class Backlog {
 
   /** Whether `load` should be called again as soon as other events have been processed. */
   hasMore(wallMs: number): boolean {
-    return this.#overflow.next !== undefined || this.#lanes.some((lane) => this.#isDue(lane, wallMs));
+    return (
+      this.#overflow.next !== undefined || wallMs >= this.skippedFromMs || this.#lanes.some((lane) => this.#isDue(lane))
+    );
   }
 
-  /** Wall-clock time at which scheduled messages have to be read again. */
+  /** Wall-clock time at which scheduled messages have to be read again. The current search ends first, or later ones would never be reached. */
   get skippedFromMs(): number {
-    return this.#skippedFromMs;
+    return this.#scheduledLane?.isAtEnd === true ? this.#skippedFromMs : Number.POSITIVE_INFINITY;
   }
 
   /** Reads more messages if there is room. Returns the new ones. */
   load(wallMs: number): Message[] {
     const loaded: Message[] = [];
-    for (const lane of this.#lanes) {
-      if (lane.lane === 'scheduled' && wallMs >= this.#skippedFromMs) this.#restart(lane);
-    }
+    this.#returnToSkipped(wallMs);
     if (this.#overflow.next !== undefined) this.#readMore(this.#overflow.next, loaded);
     // Usually, all lanes have reached the same place, and one read serves all of them.
-    const starts = new Set(this.#lanes.filter((lane) => this.#isDue(lane, wallMs)).map(({ after }) => after));
+    const starts = new Set(this.#lanes.filter((lane) => this.#isDue(lane)).map(({ after }) => after));
     for (const after of starts) this.#read(after, loaded);
+    // While messages keep arriving, a lane is at its end only at this moment.
+    this.#returnToSkipped(wallMs);
     for (const lane of this.#lanes) {
-      if (lane.lane === 'scheduled' && lane.loaded > 2 * laneSize) this.#skipLatest(lane, wallMs);
+      if (lane.lane === 'scheduled' && lane.loaded > 2 * laneSize) this.#skipLatest(wallMs);
       const room = lane.isAtEnd ? laneSize : laneSize / 2;
       if (lane.lane === 'all' && loaded.length > 0 && lane.loaded > room + this.#extraRoom) this.#shareMemory();
     }
@@ -126,6 +132,7 @@ export class Backlog {
     if (message === undefined) return;
     this.#messages.delete(position);
     const { key, repetition } = position;
+    if (repetition !== undefined) this.#repeatedCount--;
     if (key !== undefined && repetition !== undefined) {
       const others = this.#repeated.get(key);
       others?.delete(message);
@@ -180,6 +187,7 @@ export class Backlog {
   #add(message: Message): void {
     this.#messages.set(message.position, message);
     const { key, repetition } = message.position;
+    if (repetition !== undefined) this.#repeatedCount++;
     if (key !== undefined && repetition !== undefined)
       this.#repeated.getOrInsertComputed(key, () => new Set()).add(message);
     if (message.lane === 'all') this.#overflow.added(message.position.key);
@@ -187,14 +195,20 @@ export class Backlog {
     if (progress !== undefined) progress.loaded++;
   }
 
-  #isDue(lane: LaneProgress, wallMs: number): boolean {
-    if (lane.lane === 'scheduled' && wallMs >= this.#skippedFromMs) return true;
+  #isDue(lane: LaneProgress): boolean {
     return !lane.isAtEnd && this.#hasRoom(lane);
   }
 
-  /** Half of the lane at a time, so that a full one is not read message by message. Scheduled messages are always read: they may be due earlier. */
+  /**
+   * Half of the lane at a time, so that a full one is not read message by message. Scheduled messages make room for others, which may be due
+   * earlier, so their lane is full only if thousands are due already. Repeated ones do not count: if workers are too slow for them, they stay due.
+   */
   #hasRoom({ lane, loaded }: LaneProgress): boolean {
-    return lane === 'scheduled' || loaded <= laneSize / 2 + this.#extraRoom;
+    return loaded <= (lane === 'scheduled' ? 2 * laneSize + this.#repeatedCount : laneSize / 2) + this.#extraRoom;
+  }
+
+  #returnToSkipped(wallMs: number): void {
+    if (this.#scheduledLane !== undefined && wallMs >= this.skippedFromMs) this.#restart(this.#scheduledLane);
   }
 
   get #extraRoom(): number {
@@ -202,14 +216,13 @@ export class Backlog {
   }
 
   /** Any number of messages can be scheduled. Only the earliest stay in memory. */
-  #skipLatest(lane: LaneProgress, wallMs: number): void {
+  #skipLatest(wallMs: number): void {
     const waiting = [...this.#messages.values()]
       .filter(({ state, runMs }) => state === 'waiting' && runMs > wallMs)
       .sort((a, b) => a.runMs - b.runMs);
     for (const message of waiting.slice(laneSize)) {
       message.state = 'gone';
-      this.#messages.delete(message.position);
-      lane.loaded--;
+      this.remove(message);
       this.#skippedFromMs = Math.min(this.#skippedFromMs, message.runMs);
     }
   }

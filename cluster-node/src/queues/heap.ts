@@ -29,6 +29,11 @@ export class Heap<Item> {
     items[at] = item;
   }
 
+  /** Removes all other items. */
+  keep(isKept: (item: Item) => boolean): void {
+    for (const item of this.#items.splice(0)) if (isKept(item)) this.push(item);
+  }
+
   pop(): Item | undefined {
     const items = this.#items;
     const top = items[0];

@@ -431,6 +431,45 @@ describe('a work queue', () => {
     assert.deepEqual(node.lease(), []);
   });
 
+  it('delivers the job that has been due for longest, so that a repeated one cannot keep others waiting', () => {
+    const node = new SingleNode();
+    const repetition = { cron: '* * * * * *', timezone: 'UTC' };
+    const first = node.disk.size('a');
+    const repeated = { repetition, deliverAtMs: node.disk.nextRunMs(repetition, node.now.wallMs) };
+    node.publish(repeated, repeated, {});
+    node.sleep(10_000);
+    const order = Array.from({ length: 5 }, () => {
+      const [delivery] = node.lease();
+      node.settle(delivery);
+      return delivery.seq - first;
+    });
+    assert.deepEqual(order, [2, 0, 1, 0, 1]);
+  });
+
+  it('keeps only a part of many delayed messages in memory when their time has come, and delivers all', () => {
+    const node = new SingleNode();
+    node.define({ isPaused: true });
+    const count = 12_000;
+    node.publish(...Array.from({ length: count }, () => ({ deliverAtMs: node.now.wallMs })));
+    const last = { origin: 'a', seq: node.disk.size('a') - 1 };
+    assert.deepEqual(node.leaseAll('jobs'), []);
+    assert.deepEqual(node.queues.explain('jobs', last, node.now), { kind: 'backlog' });
+    node.define({ isPaused: false });
+    assert.equal(settleAll(node, { kind: 'done' }), count);
+  });
+
+  it('reads a delayed message behind thousands of repeated ones that are overdue', () => {
+    const node = new SingleNode();
+    node.define({ isPaused: true });
+    const deliverAtMs = node.now.wallMs;
+    const repeated = { repetition: { cron: '* * * * * *', timezone: 'UTC' }, deliverAtMs };
+    node.publish(...Array(12_000).fill(repeated), { deliverAtMs, priority: 0 });
+    const last = node.disk.size('a') - 1;
+    assert.deepEqual(node.leaseAll('jobs'), []);
+    node.define({ isPaused: false });
+    assert.deepEqual(seqs(node.lease()), [last]);
+  });
+
   it('makes up for the runs of the last minutes after a failure', () => {
     const node = new SingleNode();
     const repetition = { cron: '* * * * *', timezone: 'UTC' };

@@ -1,3 +1,4 @@
+import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import type { Now } from '../core/ports.ts';
 import { Heap } from './heap.ts';
 import { isEarlier, type Message } from './message.ts';
@@ -12,12 +13,15 @@ interface Line {
   heldUntilMs: number;
 }
 
+/** Below this number of scheduled messages, those that are gone are not worth removing. */
+const smallHeap = 4_096;
+
 interface Timed {
   readonly atMs: number;
   readonly message: Message;
 }
 
-/** The order in which waiting messages are delivered: by priority, then in topic order; each when its time has come. */
+/** The order in which waiting messages are delivered: by priority, then in topic order, in which a scheduled one takes its place when its time has come. */
 export class Schedule {
   readonly #ready = new Heap<Message>(isMoreUrgent);
   /** By monotonic time. */
@@ -25,6 +29,7 @@ export class Schedule {
   /** By wall-clock time, which can be corrected while messages wait. */
   readonly #scheduled = new Heap<Timed>((a, b) => a.atMs < b.atMs);
   readonly #lines: Map<string, Line> | undefined;
+  #pruneAt = smallHeap;
 
   constructor(isOrdered: boolean) {
     this.#lines = isOrdered ? new Map() : undefined;
@@ -66,7 +71,7 @@ export class Schedule {
       const line = this.#lineOf(message);
       // A message can be queued several times, for example each time it becomes the first of its line.
       if (message.state !== 'waiting' || !isNext(message, line)) continue;
-      if (dueMs(message, line) > now.monotonicMs) {
+      if (dueMs(message, line) > now.monotonicMs || message.runMs > now.wallMs) {
         this.#enqueue(message, now);
         continue;
       }
@@ -132,8 +137,16 @@ export class Schedule {
   #enqueue(message: Message, { monotonicMs, wallMs }: Now): void {
     const atMs = dueMs(message, this.#lineOf(message));
     if (atMs > monotonicMs) this.#retries.push({ atMs, message });
-    else if (message.runMs > wallMs) this.#scheduled.push({ atMs: message.runMs, message });
+    else if (message.runMs > wallMs) this.#schedule(message);
     else this.#ready.push(message);
+  }
+
+  /** Messages that did not fit into memory are removed whenever the heap has doubled. Their time may be a year away. */
+  #schedule(message: Message): void {
+    this.#scheduled.push({ atMs: message.runMs, message });
+    if (this.#scheduled.size < this.#pruneAt) return;
+    this.#scheduled.keep((timed) => timed.message.state !== 'gone');
+    this.#pruneAt = smallHeap + 2 * this.#scheduled.size;
   }
 
   #lineOf({ position: { key } }: Message): Line | undefined {
@@ -147,7 +160,14 @@ export class Schedule {
 }
 
 function isMoreUrgent(a: Message, b: Message): boolean {
-  return a.position.priority === b.position.priority ? isEarlier(a, b) : a.position.priority < b.position.priority;
+  if (a.position.priority !== b.position.priority) return a.position.priority < b.position.priority;
+  const order = a.runMs === b.runMs ? 0 : waitsSinceMs(a) - waitsSinceMs(b);
+  return order === 0 ? isEarlier(a, b) : order < 0;
+}
+
+/** By the time of publication alone, each run of an old repeated message would overtake everything else. */
+function waitsSinceMs({ position, runMs }: Message): number {
+  return Math.max(hlcMs(position.hlc), runMs);
 }
 
 /** Repeated messages come last, by their next runs. They are never settled, so others would wait for them forever. */

@@ -1,0 +1,22 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Schedule } from './schedule.ts';
+
+test('scheduled messages that have left the memory do not stay in the schedule until their time', () => {
+  const schedule = new Schedule(true);
+  const now = { wallMs: 0, monotonicMs: 0 };
+  const messageAt = (seq) => ({
+    position: { origin: 'a', seq, hlc: BigInt(seq), priority: 1 },
+    runMs: 1_000,
+    retryMs: 0,
+  });
+  const kept = messageAt(0);
+  schedule.add(kept, now);
+  for (let seq = 1; seq < 50_000; seq++) {
+    const message = messageAt(seq);
+    schedule.add(message, now);
+    message.state = 'gone';
+  }
+  assert.ok(schedule.postponed < 5_000, `${schedule.postponed} are left`);
+  assert.equal(schedule.take({ ...now, wallMs: 1_000 }), kept);
+});
