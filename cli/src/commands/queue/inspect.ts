@@ -31,7 +31,7 @@ const reportSchema = groupSchema.extend({
 });
 
 const noOwnerNote =
-  'Some groups have no node that delivers their jobs. After a crash, another node takes over within seconds, unless too few voters run: see `grapevine status`.';
+  'Some groups have no node that delivers their jobs. After a crash, another node takes over within seconds, unless too few voters run: `grapevine queue show GROUP` names those that are missing.';
 
 export function addList(queue: Command, context: Context): void {
   const command = queue
