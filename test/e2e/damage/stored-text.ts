@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { until } from '../../fixtures/until.ts';
 
-/** Longer than a node takes to move data from the journal to the database, in milliseconds. */
-const settleMs = 150;
+/** Longer than a node takes to move data from the journal to the database (250 ms), in milliseconds. */
+const settleMs = 400;
 
 /**
  * Flips one bit of a text wherever it occurs in a node's database. Changes the file in place, because the node has it mapped.
