@@ -144,7 +144,7 @@ function urlOf(path, values) {
 function tracesIn(text) {
   // The path of a request is in its problem document.
   const content = text.replaceAll(/"(instance|detail)":"[^"]*"/g, '');
-  return [id, secret.topic, secret.body, secret.key, secret.headers.code, 'ada'].filter((part) =>
-    content.includes(part),
-  );
+  const parts = [id, secret.topic, secret.body, secret.key, secret.headers.code];
+  // As a whole word, because "ada" can also be part of a hexadecimal id.
+  return [...parts.filter((part) => content.includes(part)), ...(content.match(/\bada\b/) ?? [])];
 }

@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { copyFile, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import type { Readable } from 'node:stream';
 import { test } from 'node:test';
 import { parseEnv } from 'node:util';
 import { readContainers, readImageVariables } from '../../deploy/manifests.ts';
@@ -15,15 +14,20 @@ import { root } from '../../runner/test-files.ts';
 import { request } from '../clients.ts';
 import { grapevine, spawnGrapevine } from '../command.ts';
 
-/** Resolves when a service logs that it listens. The rest of its output is discarded. */
-async function listening(output: Readable): Promise<void> {
-  const lines = createInterface({ input: output });
-  await new Promise<void>((resolve, reject) => {
-    lines.on('line', (line) => {
-      if (line.includes('"msg":"ready"')) resolve();
-    });
-    lines.on('close', () => reject(new Error('the service ended before it was ready')));
+/** Starts a service. `ready` resolves when it logs that it listens; `output` has all that it has printed, to explain a failure. */
+function startService(name, args, environment) {
+  const { child, ended } = spawnGrapevine(args, environment);
+  const output = [];
+  const ready = new Promise<void>((resolve, reject) => {
+    for (const input of [child.stdout, child.stderr]) {
+      createInterface({ input }).on('line', (line) => {
+        output.push(line);
+        if (line.includes('"msg":"ready"')) resolve();
+      });
+    }
+    ended.then(() => reject(new Error(`${name} ended before it was ready:\n${output.join('\n')}`)), reject);
   });
+  return { name, child, ended, ready, output };
 }
 
 /** Services that call the gateway with a key of their own. */
@@ -95,12 +99,13 @@ test('the services on Kubernetes form a cluster with the keys of `grapevine init
       for (const file of files) await copyFile(join(deployment, 'secrets', file), join(config, file));
       // The only variable is the name of the pod.
       const variables = Object.fromEntries(env.map((variable) => [variable.name, `${name}-0`]));
-      const service = spawnGrapevine(
+      const service = startService(
+        name,
         args.map((arg) => (arg === '/etc/grapevine' ? config : arg)),
         { ...readImageVariables(), ...variables, ...differences },
       );
       services.push(service);
-      await listening(service.child.stdout);
+      await service.ready;
       const port = { gateway, ...ports }[name];
       for (const path of probes) {
         await until(`${name} responds at ${path}`, async () => (await fetch(`http://127.0.0.1:${port}${path}`)).ok);
@@ -114,10 +119,9 @@ test('the services on Kubernetes form a cluster with the keys of `grapevine init
     assert.partialDeepStrictEqual({ status, body }, { status: 200, body: { items: [{ body: 'Hi' }] } });
   } finally {
     for (const { child } of services.reverse()) child.kill('SIGTERM');
-    const codes = await Promise.all(services.map(({ ended }) => ended));
-    assert.deepEqual(
-      codes,
-      Array.from(codes, () => 0),
-    );
+    await Promise.all(services.map(({ ended }) => ended));
+  }
+  for (const { name, ended, output } of services) {
+    assert.equal(await ended, 0, `${name} stops without an error:\n${output.join('\n')}`);
   }
 });
