@@ -4,10 +4,13 @@ import { release } from '@grapevine/shared/release.ts';
 import { Router } from 'express';
 import type { Registry } from 'prom-client';
 import type { NodeService } from '../node-service.ts';
+import type { QueueService } from '../queue-driver/queue-service.ts';
 import { resource, sendJson } from './routing.ts';
 
+const readingRecords = 'This voter is reading the records of the work queues.';
+
 /** Routes for supervisors and monitoring, which need no identity: liveness, readiness and metrics. */
-export function healthRoutes(service: NodeService, metrics: Registry): Router {
+export function healthRoutes(service: NodeService, metrics: Registry, queues: QueueService | undefined): Router {
   const router = Router();
   resource(router, '/healthz', {
     get: [(_request, response) => sendJson(response, 200, { status: 'ok', ...release() })],
@@ -15,7 +18,7 @@ export function healthRoutes(service: NodeService, metrics: Registry): Router {
   resource(router, '/readyz', {
     get: [
       (_request, response) => {
-        const reason = service.unready();
+        const reason = service.unready() ?? (queues?.isAboutToVote === true ? readingRecords : undefined);
         if (reason !== undefined) {
           throw new GrapevineError('UNAVAILABLE', `Node ${service.name} is not ready: ${reason}`, {
             retryAfterSeconds: 1,

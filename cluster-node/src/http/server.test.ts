@@ -6,6 +6,7 @@ import { problemContentType, problemSchema } from '@grapevine/shared/errors/prob
 import { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
 import { fixedKey } from '@grapevine/shared/identity/identity-keys.ts';
 import { release } from '@grapevine/shared/release.ts';
+import { FakeNode } from '@grapevine/test/fixtures/fake-node.ts';
 import { clusterKeys, codeOf, TestNode, vouched } from '@grapevine/test/fixtures/node-http.ts';
 
 const routes = [
@@ -106,6 +107,16 @@ test('health, readiness and metrics need no identity', async () => {
   const series = metrics.text.split('\n').filter((line) => line.startsWith('grapevine_'));
   assert.ok(series.some((line) => /_seconds_count\{.*method="GET",route="\/readyz",status="503".*\} 1$/.test(line)));
   assert.ok(series.some((line) => /^grapevine_node_streams\{.*\} 0$/.test(line)));
+});
+
+test('a voter is not ready before it votes, so that a rolling restart keeps a majority', async (t) => {
+  const node = new FakeNode('node-1', clusterKeys, [], new Map());
+  await node.start();
+  t.after(() => node.stop());
+  node.queues.isAboutToVote = true;
+  const response = await fetch(`${node.url}/readyz`);
+  assert.equal(response.status, 503);
+  assert.match((await response.json()).detail, /reading the records of the work queues/);
 });
 
 test('unknown paths do not create metric series', async () => {

@@ -139,7 +139,7 @@ function nodeApp(options: Parts, streams: Streams): Express {
   observeFollowers(metrics, () => streams.changes.size);
   observeSegmentStreams(metrics, () => streams.segments.size);
   app.use(timeRequests(requestSeconds, clock));
-  app.use(healthRoutes(service, metrics));
+  app.use(healthRoutes(service, metrics, options.queues));
   app.use(traceRequests(options.tracing));
   app.use('/v1', authenticate(options.verifier), watchBffs(olderBffs));
   app.use(messagesRoutes(options));

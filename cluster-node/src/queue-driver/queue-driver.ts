@@ -109,11 +109,14 @@ export class QueueDriver implements Stoppable {
   readonly #ownSizeAtStart: number;
   /** Undefined until this node knows that its own log is complete and has read all records. */
   #queues: Queues | undefined;
+  /** The future `#queues`, while the records are being read. */
+  #loading: Queues | undefined;
   /** What the queues know of the disk. */
   readonly #applied = new Map<string, number>();
   /** How many entries of this node's log each voter had when the queues were last told. */
   readonly #held = new Map<string, number>();
   readonly #open = new Map<number, (response: QueueResponse) => void>();
+  readonly #stop = new AbortController();
   #ticket = 0;
   #vote: VoteResponse | undefined;
   #available: readonly string[] = [];
@@ -122,7 +125,6 @@ export class QueueDriver implements Stoppable {
   #timer: NodeJS.Timeout | undefined;
   #timerAtMs = Number.POSITIVE_INFINITY;
   #isLeaving = false;
-  #isStopped = false;
 
   constructor(parts: QueueDriverParts) {
     const { options, node, askVoter } = parts;
@@ -150,6 +152,13 @@ export class QueueDriver implements Stoppable {
 
   get hasStarted(): boolean {
     return this.#queues !== undefined;
+  }
+
+  /** Whether this voter will vote once it has read the records. Until then, no other voter should be restarted. */
+  get isAboutToVote(): boolean {
+    const { name, voters } = this.#parts.options;
+    // A repair may need other nodes, whose start must not wait for it.
+    return !this.hasStarted && this.#loadAtMs === 0 && voters.includes(name);
   }
 
   /** The core, for reading its state. Throws `UNAVAILABLE` while this node is starting. */
@@ -186,13 +195,15 @@ export class QueueDriver implements Stoppable {
 
   /** Call this after every step of the node. It costs next to nothing while no records wait for voters. */
   review(): void {
-    if (this.#isStopped) return;
+    if (this.#stop.signal.aborted) return;
     if (this.#queues?.isConfirming === true) this.#noteHolders();
     const nowMs = performance.now();
+    if (this.#queues === undefined) {
+      if (this.#loading === undefined && nowMs >= this.#loadAtMs && this.#parts.node.hasJoined()) void this.#start();
+      return;
+    }
     if (nowMs < this.#reviewAtMs) return;
     this.#reviewAtMs = nowMs + reviewMs;
-    if (this.#queues === undefined) this.#start(nowMs);
-    if (this.#queues === undefined) return;
     const { name } = this.#parts.options;
     const available = this.#voters.available().filter((voter) => !this.#isLeaving || voter !== name);
     if (available.join() === this.#available.join()) return;
@@ -202,8 +213,7 @@ export class QueueDriver implements Stoppable {
 
   /** Call this with the segments of every commit. */
   committed(segments: readonly CheckedSegment[]): void {
-    if (this.#queues === undefined) return;
-    this.#parts.recent.add(segments);
+    if (this.#queues === undefined && this.#loading === undefined) return;
     const records: PlacedRecord[] = [];
     const topics = new Set<string>();
     for (const { entries } of segments) {
@@ -215,6 +225,11 @@ export class QueueDriver implements Stoppable {
         else records.push({ origin: entry.origin, seq: entry.seq, record });
       }
     }
+    if (this.#loading !== undefined) {
+      this.#loading.load(records);
+      return;
+    }
+    this.#parts.recent.add(segments);
     const sizes = segments
       .map(({ segment: { origin, head } }) => ({ origin, size: head.size }))
       .filter(({ origin, size }) => size > (this.#applied.get(origin) ?? 0));
@@ -268,37 +283,47 @@ export class QueueDriver implements Stoppable {
   }
 
   async stop(): Promise<void> {
-    this.#isStopped = true;
+    this.#stop.abort();
     clearTimeout(this.#timer);
   }
 
-  #start(nowMs: number): void {
-    const { options, node, store, reader, random, logger } = this.#parts;
-    if (!node.hasJoined() || nowMs < this.#loadAtMs) return;
+  async #start(): Promise<void> {
+    const { node, store, logger } = this.#parts;
+    const queues = this.#newQueues();
+    this.#loading = queues;
     try {
-      const records = readQueueRecords(store);
-      const sizes = Array.from(node.flushed(), ([origin, size]) => ({ origin, size }));
-      for (const { origin, size } of sizes) this.#applied.set(origin, size);
-      // If others had entries of this node's own log that its disk lacked, it was restored from a backup.
-      const wasRestored = (node.flushed().get(options.origin) ?? 0) > this.#ownSizeAtStart;
-      const hasLostData = options.hasLostVotes || wasRestored;
-      const times = { voteMs, leaseMs: options.leaseMs, maxLeaseMs, retryMs, checkpointEvery };
-      this.#queues = new Queues(
-        { ...options, ...times, hasLostData },
-        { reader, random, isGone: (group, place) => isGone(this.#parts, group, place) },
-      );
-      this.#step({ type: 'flushed', sizes, records, topics: [], written: [] });
+      for await (const records of readQueueRecords(store, this.#stop.signal)) queues.load(records);
     } catch (error) {
       if (!(error instanceof DataDamage)) throw error;
       node.suspect(error);
-      this.#loadAtMs = nowMs + reloadMs;
+      this.#loadAtMs = performance.now() + reloadMs;
       logger.error({ err: error }, 'the records of the work queues cannot be read; waiting for their repair');
+      return;
+    } finally {
+      this.#loading = undefined;
     }
+    if (this.#stop.signal.aborted) return;
+    this.#queues = queues;
+    const sizes = Array.from(node.flushed(), ([origin, size]) => ({ origin, size }));
+    for (const { origin, size } of sizes) this.#applied.set(origin, size);
+    this.#step({ type: 'flushed', sizes, records: [], topics: [], written: [] });
+    this.review();
+  }
+
+  #newQueues(): Queues {
+    const { options, node, reader, random } = this.#parts;
+    // If others had entries of this node's own log that its disk lacked, it was restored from a backup.
+    const wasRestored = (node.flushed().get(options.origin) ?? 0) > this.#ownSizeAtStart;
+    const times = { voteMs, leaseMs: options.leaseMs, maxLeaseMs, retryMs, checkpointEvery };
+    return new Queues(
+      { ...options, ...times, hasLostData: options.hasLostVotes || wasRestored },
+      { reader, random, isGone: (group, place) => isGone(this.#parts, group, place) },
+    );
   }
 
   #step(event: QueueEvent): void {
     const queues = this.#queues;
-    if (queues === undefined || this.#isStopped) return;
+    if (queues === undefined || this.#stop.signal.aborted) return;
     const wasRecovering = queues.isRecovering;
     for (const effect of queues.step(event, this.now())) this.#carryOut(effect);
     if (wasRecovering && !queues.isRecovering) this.#noteRecovery();

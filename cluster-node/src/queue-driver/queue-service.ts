@@ -29,6 +29,8 @@ export type GroupFilter = (group: string, topics: readonly string[]) => boolean;
  * `NO_QUORUM` if this node reaches too few voters, and `UNAVAILABLE` while the group has no owner.
  */
 export interface QueueService {
+  /** Whether this node is a voter that does not vote yet, because it still reads the records of the queues. */
+  readonly isAboutToVote: boolean;
   /** Returns the topics that a group reads, as far as this node knows. Waits a little for a node that is starting. */
   topicsOf(group: string): Promise<readonly string[]>;
   lease(group: string, wait: LeaseWait): Promise<LeaseResponse>;

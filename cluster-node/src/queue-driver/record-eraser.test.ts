@@ -30,13 +30,16 @@ it('erases obsolete records after an hour, and nothing else', async () => {
     logger: createLogger({ name: 'test', level: 'silent' }),
     onDamage: (damage) => assert.fail(damage),
   });
-  const slots = () => readQueueRecords(log.flushed).map(({ record }) => record.kind === 'claim' && record.claim.slot);
+  const slots = async () => {
+    const pages = await Array.fromAsync(readQueueRecords(log.flushed, new AbortController().signal));
+    return pages.flat().map(({ record }) => record.kind === 'claim' && record.claim.slot);
+  };
   await eraser.run();
-  assert.equal(slots().length, 39);
+  assert.equal((await slots()).length, 39);
   clock.advance(60_000);
   await eraser.run();
   assert.deepEqual(
-    slots(),
+    await slots(),
     Array.from({ length: 19 }, (_, i) => 2 * i + 2),
   );
   assert.equal(log.views.topic('jobs')?.count, 2);

@@ -1,21 +1,33 @@
+import { setImmediate as eventLoopRound } from 'node:timers/promises';
 import { queuesTopic } from '@grapevine/shared/log/internal-topics.ts';
 import { decodeRecord } from '../queues/record-bytes.ts';
 import type { PlacedRecord } from '../queues/records.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import { entryIn, segmentFrom } from '../store/stored-log.ts';
-import { walkForward } from '../views/postings.ts';
+import { type TopicPlace, walkForward } from '../views/postings.ts';
 import type { Segment } from '../wire/segment.ts';
 
-/** Returns all records of the work queues on disk. Throws `DataDamage` if one cannot be read: without it, a settled message would return. */
-export function readQueueRecords(reader: KeyValueReader): PlacedRecord[] {
-  const records: PlacedRecord[] = [];
-  // Most neighbours in the topic are from the same segment.
-  let segment: Segment | undefined;
-  for (const { origin, firstSeq, seq } of walkForward(reader, queuesTopic)) {
-    if (segment?.origin !== origin || segment.firstSeq !== firstSeq) segment = segmentFrom(reader, origin, firstSeq);
-    const body = entryIn(segment, seq)?.body;
-    const record = body && decodeRecord(body);
-    if (record !== undefined) records.push({ origin, seq, record });
+/** Entries that are read at once, in some milliseconds. A busy cluster has millions from its last hour. */
+const pageEntries = 500;
+
+/**
+ * Yields the records of the work queues on disk in pages, between which the node does other work. It may miss records that are committed
+ * meanwhile. Throws `DataDamage` if one cannot be read: without it, a settled message would return. Ends early when `stop` is aborted.
+ */
+export async function* readQueueRecords(reader: KeyValueReader, stop: AbortSignal): AsyncGenerator<PlacedRecord[]> {
+  for (let after: TopicPlace | undefined; !stop.aborted; await eventLoopRound()) {
+    const places = walkForward(reader, queuesTopic, after).take(pageEntries).toArray();
+    const records: PlacedRecord[] = [];
+    // Most neighbours in the topic are from the same segment.
+    let segment: Segment | undefined;
+    for (const { origin, firstSeq, seq } of places) {
+      if (segment?.origin !== origin || segment.firstSeq !== firstSeq) segment = segmentFrom(reader, origin, firstSeq);
+      const body = entryIn(segment, seq)?.body;
+      const record = body && decodeRecord(body);
+      if (record !== undefined) records.push({ origin, seq, record });
+    }
+    yield records;
+    if (places.length < pageEntries) return;
+    after = places.at(-1);
   }
-  return records;
 }

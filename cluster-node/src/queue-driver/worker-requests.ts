@@ -71,6 +71,10 @@ export class WorkerRequests implements QueueService {
     this.#messages = new JobMessages(parts);
   }
 
+  get isAboutToVote(): boolean {
+    return this.#parts.driver.isAboutToVote;
+  }
+
   async topicsOf(group: string): Promise<readonly string[]> {
     const { driver } = this.#parts;
     const deadlineMs = performance.now() + ownerWaitMs;

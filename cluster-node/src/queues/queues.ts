@@ -100,6 +100,15 @@ export class Queues {
     });
   }
 
+  /** Applies records that are on disk, before the first event. There can be too many for one event. */
+  load(records: readonly PlacedRecord[]): void {
+    for (const { record } of records) {
+      if (record.kind === 'claim') this.#board.claimed(record.claim);
+      else if (record.kind === 'release') this.#board.released(record.to);
+      else this.#groups.apply(record);
+    }
+  }
+
   /** Processes one event. Returns the effects to carry out, in order. */
   step(event: QueueEvent, now: Now): QueueEffect[] {
     const isNews = this.#handle(event, now);
@@ -250,14 +259,8 @@ export class Queues {
   }
 
   #flushed({ sizes, records, topics, written }: Extract<QueueEvent, { type: 'flushed' }>): boolean {
-    let hasClaims = false;
     for (const { origin, size } of sizes) this.#applied.set(origin, size);
-    for (const { record } of records) {
-      if (record.kind === 'claim') this.#board.claimed(record.claim);
-      else if (record.kind === 'release') this.#board.released(record.to);
-      else this.#groups.apply(record);
-      hasClaims ||= record.kind === 'claim' || record.kind === 'release';
-    }
+    this.load(records);
     const { name, origin } = this.#options;
     this.#confirmations.held(name, this.#applied.get(origin) ?? 0);
     for (const { writeId, size } of written) this.#confirmations.written(writeId, size);
@@ -265,7 +268,7 @@ export class Queues {
       this.#grew(topic);
       for (const { group } of this.#groups.reading(topic)) this.#grew(group);
     }
-    return hasClaims;
+    return records.some(({ record }) => record.kind === 'claim' || record.kind === 'release');
   }
 
   #erased(topic: string, place: Place, now: Now): void {
