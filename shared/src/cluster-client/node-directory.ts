@@ -142,10 +142,10 @@ export class NodeDirectory {
       if (channel === undefined) break;
       asked.add(channel.url);
       try {
-        const { members, forgotten } = await this.#options.fetchMembers(channel);
+        const report = await this.#verified(await this.#options.fetchMembers(channel));
         this.refusal = undefined;
-        this.#learn(members, forgotten);
-        void this.#askOtherSide(members);
+        this.#learn(report);
+        void this.#askOtherSide(report);
         return true;
       } catch (error) {
         // `fetchMembers` has recorded the failure in the node's health. The next node may respond.
@@ -156,22 +156,36 @@ export class NodeDirectory {
     return false;
   }
 
-  /**
-   * A node that is cut off reports all others as dead, and would from then on be the only one that is asked. So if most members seem dead, one
-   * of these is asked too, and the larger side counts.
-   */
-  async #askOtherSide(reported: readonly Member[]): Promise<void> {
-    const { clock, random, fetchMembers } = this.#options;
-    const dead = [...this.#channels.values()].filter(({ state }) => state === 'dead');
-    if (dead.length <= countAlive(reported) || clock.monotonicMs() < this.#secondOpinionAtMs + secondOpinionMs) return;
-    this.#secondOpinionAtMs = clock.monotonicMs();
-    const channel = dead[random.below(dead.length)];
-    const other = channel && (await fetchMembers(channel).catch(() => undefined));
-    if (other !== undefined && countAlive(other.members) > countAlive(reported))
-      this.#learn(other.members, other.forgotten);
+  /** Before a report makes most members dead, one that seemed alive until now is asked too. */
+  async #verified(report: MembersResponse): Promise<MembersResponse> {
+    const dead = report.members.filter(({ state }) => state === 'dead');
+    if (dead.length <= countAlive(report)) return report;
+    const doubted = dead.flatMap(({ name }) => this.byName(name) ?? []).filter(({ state }) => state === 'alive');
+    return (await this.#largerSide(report, doubted)) ?? report;
   }
 
-  #learn(members: readonly Member[], forgotten: MembersResponse['forgotten']): void {
+  /**
+   * A node that is cut off reports all others as dead, and would from then on be the only one that is asked. So while most members seem dead,
+   * one of these is asked from time to time.
+   */
+  async #askOtherSide(report: MembersResponse): Promise<void> {
+    const nowMs = this.#options.clock.monotonicMs();
+    const dead = [...this.#channels.values()].filter(({ state }) => state === 'dead');
+    if (dead.length <= countAlive(report) || nowMs < this.#secondOpinionAtMs + secondOpinionMs) return;
+    this.#secondOpinionAtMs = nowMs;
+    const other = await this.#largerSide(report, dead);
+    if (other !== undefined) this.#learn(other);
+  }
+
+  /** Returns the report of one of `others`, if it has more live members than `report`. */
+  async #largerSide(report: MembersResponse, others: readonly NodeChannel[]): Promise<MembersResponse | undefined> {
+    const { random, fetchMembers } = this.#options;
+    const channel = others[random.below(Math.max(1, others.length))];
+    const other = channel && (await fetchMembers(channel).catch(() => undefined));
+    return other !== undefined && countAlive(other) > countAlive(report) ? other : undefined;
+  }
+
+  #learn({ members, forgotten }: MembersResponse): void {
     if (this.#stopped) return;
     const named = new Map<string, Member>();
     for (const member of members.slice(0, maxMembers)) {
@@ -217,7 +231,7 @@ export class NodeDirectory {
   }
 }
 
-function countAlive(members: readonly Member[]): number {
+function countAlive({ members }: MembersResponse): number {
   return members.filter(({ state }) => state === 'alive').length;
 }
 
