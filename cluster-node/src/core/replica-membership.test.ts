@@ -177,6 +177,25 @@ describe('a member that leaves', () => {
   });
 });
 
+describe('a node that will not write any more', () => {
+  const rejections = (effects) => effects.filter(({ type }) => type === 'rejected').map(({ reason }) => reason);
+
+  it('rejects what arrives after it has retired its origin, because its stop waits for each publish', async () => {
+    const [node] = (await cluster(1)).replicas;
+    await node.step({ type: 'retire', reason: 'its log forked' });
+    assert.deepEqual(rejections(await node.publish(draft())), ['its log forked']);
+  });
+
+  it('rejects what waits for its peers after a suspension, if it stops', async () => {
+    const { network, replicas } = await cluster(2);
+    const [node] = replicas;
+    network.stopped.add(node);
+    await network.pass(5_000);
+    assert.deepEqual(rejections(await node.publish(draft())), []);
+    assert.deepEqual(rejections(await node.step({ type: 'leave' })), ['it is stopping']);
+  });
+});
+
 describe('versions', () => {
   const versions = (lowest: number, highest: number): { self: { versions: VersionRange } } => ({
     self: { versions: { lowest, highest } },

@@ -87,8 +87,8 @@ export class Replica {
   #isPaused = false;
   /** Whether the clock has observed the entries that were on disk at the start. */
   #hasSeenStoredHeads = false;
-  /** Whether this node has stopped writing to its log, because the log has forked or ends too far in the future. */
-  #isRetired = false;
+  /** Why this node has stopped writing to its log for good, for example because the log has forked or ends too far in the future. */
+  #retired: string | undefined;
   readonly #keepsOrigin: boolean;
   #effects: ReplicaEffect[] = [];
 
@@ -184,7 +184,7 @@ export class Replica {
 
   /** Whether this node knows that its own log is complete. Until then, publishes wait. */
   get mayWrite(): boolean {
-    return this.#gossip.mayWrite && !this.#isRetired;
+    return this.#gossip.mayWrite && this.#retired === undefined;
   }
 
   /** Whether this node has been allowed to write before. */
@@ -253,13 +253,14 @@ export class Replica {
         this.#logReplaced(event.origin);
         break;
       case 'retire':
-        this.#isRetired = true;
-        this.#reject(this.#writer.drain(), 'superseded', event.reason);
+        this.#retire(event.reason);
         break;
       case 'forget':
         this.#gossip.forget(event.name, now.monotonicMs);
         break;
       case 'leave':
+        // Publishes that wait for responses of peers would delay the stop.
+        if (!this.mayWrite) this.#retire('it is stopping');
         this.#catchUp.abandon(now.monotonicMs);
         this.#acks.close();
         this.#gossip.leave();
@@ -303,10 +304,14 @@ export class Replica {
   /** Stops writing to a log that ends far in the future, because all later entries would get even later times. */
   #retireIfFarAhead({ wallMs }: Now): void {
     const { last } = this.#clock;
-    if (this.#isRetired || this.#keepsOrigin || this.#writer.queueBytes === 0 || !isFarAhead(last, wallMs)) return;
-    this.#isRetired = true;
-    this.#reject(this.#writer.drain(), 'superseded', 'its clock was set back');
+    if (this.#keepsOrigin || this.#writer.queueBytes === 0 || !isFarAhead(last, wallMs)) return;
+    this.#retire('its clock was set back');
     this.#effects.push({ type: 'clock-set-back', lastMs: hlcMs(last) });
+  }
+
+  #retire(reason: string): void {
+    this.#retired ??= reason;
+    this.#reject(this.#writer.drain(), 'superseded', reason);
   }
 
   #foreignVersion({ sender, version }: Extract<ReplicaEvent, { type: 'foreign-version' }>, now: Now): void {
@@ -325,6 +330,8 @@ export class Replica {
     const { superseded } = this.membership;
     if (superseded !== undefined) {
       this.#reject([ticket], 'superseded', supersededBy(superseded));
+    } else if (this.#retired !== undefined) {
+      this.#reject([ticket], 'superseded', this.#retired);
     } else if (this.#diskFailure !== undefined && now.monotonicMs < this.#diskFailure.untilMs) {
       this.#reject([ticket], 'store-refuses', this.#diskFailure.reason);
     } else if (acks > 1 && this.#acks.isFull) {
