@@ -55,6 +55,14 @@ describe('the figures of the groups of a node', () => {
     );
   });
 
+  it('let the node do other work while they count many small groups', async () => {
+    for (let i = 0; i < 100; i++) groups.set(`group-${i}`, new GroupState(`group-${i}`));
+    const first = await Promise.race([figures.count(), new Promise((resolve) => setImmediate(resolve, 'other work'))]);
+    assert.equal(first, 'other work');
+    await figures.count();
+    assert.equal(figures.read().groups, 101);
+  });
+
   it('tell how long a message has been waiting for a worker', async () => {
     const oldestMs = async (): Promise<number> => {
       await figures.count();

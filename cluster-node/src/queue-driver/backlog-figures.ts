@@ -46,6 +46,8 @@ const maxCounted = 200_000;
 const minCounted = 100;
 /** Messages whose headers are read before other work of the node continues: about two milliseconds. */
 const sliceSize = 128;
+/** The same for groups with few messages. */
+const sliceGroups = 8;
 
 /** Reasons that do not end by themselves or by the work in progress: more workers are needed. */
 const needsWorker: ReadonlySet<WaitingReason['kind']> = new Set(['no-worker', 'in-flight-limit', 'backlog']);
@@ -113,6 +115,7 @@ export class BacklogFigures {
       sums.inFlight += queues.inFlight(group) ?? 0;
       const found = this.#look(state, unsettled > 0 ? await this.#firstReady(state) : undefined);
       counted.set(group, found);
+      if (counted.size % sliceGroups === 0) await nextTurn();
       if (found.first !== undefined && !state.rules.isPaused) {
         const waitedMs = this.#parts.driver.now().wallMs - found.first.sinceMs;
         sums.oldestReadyMs = Math.max(sums.oldestReadyMs, waitedMs);
