@@ -245,6 +245,19 @@ test('the pages of queues say so when no node can deliver, however long the erro
   await screen.page.getByText('too few voters run').waitFor({ state: 'detached' });
 });
 
+test('more than a hundred groups are shown in pages', async () => {
+  const client = connect({ url: cluster.gateway, token: cluster.tokens.operator });
+  for (let i = 100; i < 200; i++) await client.queue(`many/${i}`).define({});
+  await screen.go('#/queues');
+  await screen.page.getByRole('link', { name: 'many/198' }).waitFor();
+  await screen.page.getByRole('button', { name: 'Next groups' }).click();
+  await screen.page.getByRole('link', { name: 'many/199' }).waitFor();
+  assert.equal(await screen.page.getByRole('link', { name: 'labels' }).count(), 0);
+  await screen.picture('queues-second-page');
+  await screen.page.getByRole('button', { name: 'Previous groups' }).click();
+  await screen.page.getByRole('link', { name: 'labels' }).waitFor();
+});
+
 test('a hanging node is named, and the verdict is green again when it recovers', async () => {
   await screen.go('#/');
   await screen.untilVerdict('equal', 'All replicas agree');

@@ -21,7 +21,7 @@ const groupFields =
 const nextSchema = z.object({ hasNextPage: z.boolean(), endCursor: z.string().nullable() });
 
 export const groupsSchema = z.object({ queueGroups: z.object({ nodes: z.array(groupSchema), pageInfo: nextSchema }) });
-export const groupsQuery = `query Groups { queueGroups(first: 100) {
+export const groupsQuery = `query Groups($after: String) { queueGroups(first: 100, after: $after) {
   nodes { ${groupFields} } pageInfo { hasNextPage endCursor }
 } }`;
 

@@ -1,3 +1,4 @@
+import { useState } from 'preact/hooks';
 import { groupsQuery, groupsSchema, type QueueGroup } from '../api/queues.ts';
 import { usePolledQuery } from '../api/use-polled-query.ts';
 import { count, duration, printable } from '../format.ts';
@@ -8,14 +9,17 @@ import { links } from '../route.ts';
 
 /** Lists the groups of all work queues, and how much each has to do. */
 export function QueuesPage() {
-  const { data, problem } = usePolledQuery(groupsSchema, groupsQuery);
+  /** The cursors that lead to the current page. */
+  const [cursors, setCursors] = useState<readonly string[]>([]);
+  const { data, problem } = usePolledQuery(groupsSchema, groupsQuery, { after: cursors.at(-1) });
+  const { hasNextPage = false, endCursor = null } = data?.queueGroups.pageInfo ?? {};
   const groups = data?.queueGroups.nodes ?? [];
   return (
     <section class="card" aria-labelledby="queues-title">
       <h1 id="queues-title">Work queues</h1>
       <Problem problem={problem} />
       {data === undefined && problem === undefined && <p class="note">Loading…</p>}
-      {data !== undefined && groups.length === 0 && (
+      {data !== undefined && groups.length === 0 && cursors.length === 0 && (
         <p class="note">There are no groups yet. One appears here when it is defined or has processed a job.</p>
       )}
       {groups.some(({ owner }) => owner === null) && (
@@ -25,10 +29,15 @@ export function QueuesPage() {
         </p>
       )}
       {groups.length > 0 && <DataTable caption="Groups" columns={columns} rows={groups} keyOf={({ name }) => name} />}
-      {data?.queueGroups.pageInfo.hasNextPage === true && (
-        <p class="note">
-          Only the first {groups.length} groups are shown. <code>grapevine queue list</code> prints all.
-        </p>
+      {(hasNextPage || cursors.length > 0) && (
+        <div class="actions">
+          <button type="button" disabled={cursors.length === 0} onClick={() => setCursors(cursors.slice(0, -1))}>
+            Previous groups
+          </button>
+          <button type="button" disabled={!hasNextPage} onClick={() => setCursors([...cursors, endCursor ?? ''])}>
+            Next groups
+          </button>
+        </div>
       )}
     </section>
   );
