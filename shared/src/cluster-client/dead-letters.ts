@@ -50,6 +50,9 @@ export interface Redrive {
   readonly remaining: number;
 }
 
+/** Longest time for which a refused letter lets later ones pass. An operator who has corrected the cause has to wait as long. */
+const maxRefusedMs = 10_000;
+
 type Cluster = Pick<ClusterClient, 'queues' | 'messagesByIds' | 'publish'>;
 
 /** Returns the dead letters of a group that were not repeated since, oldest first. */
@@ -85,9 +88,10 @@ export async function redrive(cluster: Cluster, caller: Caller, group: string): 
   const { jobs } = await queues.lease(caller, dead, { count: limits.leasedJobs });
   if (jobs.length === 0) return { redriven: 0, refused: [], remaining: depth };
   const refusals = await publishAll(cluster, caller, group, jobs);
-  const settlements = jobs.map(({ receipt }, i): SettleRequestInput['settlements'][number] => {
+  const settlements = jobs.map(({ receipt, attempt }, i): SettleRequestInput['settlements'][number] => {
     const reason = refusals[i]?.message.slice(0, limits.failureReason);
-    return reason === undefined ? { outcome: 'done', receipt } : { outcome: 'retry', receipt, reason };
+    if (reason === undefined) return { outcome: 'done', receipt };
+    return { outcome: 'retry', receipt, reason, delayMs: Math.min(attempt * 1_000, maxRefusedMs) };
   });
   await queues.settle(caller, dead, { settlements });
   const refused = jobs.flatMap(({ message: { id } }, i) => {

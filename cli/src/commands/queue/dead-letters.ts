@@ -94,7 +94,11 @@ Example:
       }
       context.stdout.write(`Published ${count === 1 ? 'one message' : `${count} messages`} once more.\n`);
       if (remaining === 0) return;
-      throw new CommandError(`${remaining === 1 ? 'one dead letter is' : `${remaining} dead letters are`} left.`);
+      const hint =
+        left.size === 0 ? ' Try again in some seconds: letters wait after another redrive has tried them.' : '';
+      throw new CommandError(
+        `${remaining === 1 ? 'one dead letter is' : `${remaining} dead letters are`} left.${hint}`,
+      );
     }
   });
 }
