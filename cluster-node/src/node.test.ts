@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { afterEach, describe, it } from 'node:test';
+import { setImmediate as eventLoopRound } from 'node:timers/promises';
 import { systemClock } from '@grapevine/shared/clock.ts';
 import { setSchemaRequestSchema } from '@grapevine/shared/contracts/message-schema.ts';
 import { type PublishRequestInput, publishRequestSchema } from '@grapevine/shared/contracts/node-api.ts';
@@ -131,6 +132,11 @@ describe('a node', () => {
     assert.equal(await reached, true);
     assert.equal(node.views.message(results[1]?.id ?? '')?.entry.topic, 'b');
     assert.equal(await node.waitFor(new Map([[node.origin, 3]]), 1), false);
+  });
+
+  it('appends no records without waiting for another write, as for a replay with nothing to repeat', async () => {
+    const { node } = sole(await startNodes(1));
+    assert.equal(await Promise.race([node.append([]), eventLoopRound('it waits')]), 0);
   });
 
   it('stores a message once for each key: in one batch, at the same time, and later', async () => {

@@ -76,6 +76,8 @@ export class Publisher {
 
   /** Appends entries to this node's own log, all or none, in the order of the calls. Resolves with the size that includes them. */
   async append(drafts: readonly EntryDraft[]): Promise<number> {
+    // The replica would report them only with its next commit.
+    if (drafts.length === 0) return 0;
     const { placements } = await this.#submit(drafts, { acks: 1, timeoutMs: 0, isRecord: true });
     return (placements.at(-1)?.seq ?? -1) + 1;
   }

@@ -106,6 +106,7 @@ test('messages are repeated from a time on', async () => {
   await reject('audit', 'by mistake');
   assert.equal((await json('/queues/audit'))['depth'], 0);
   assert.equal((await json('/queues/audit/replay', post({ from: '2020-01-01T00:00:00Z' })))['depth'], 1);
+  assert.equal((await json('/queues/audit/replay', post({ from: '0001-01-01T00:00:00Z' })))['depth'], 1);
 });
 
 test('a group is removed', async () => {

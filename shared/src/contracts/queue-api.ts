@@ -9,8 +9,8 @@ import { topicNameSchema } from './topic-name.ts';
 
 const maxCount = Number.MAX_SAFE_INTEGER;
 const count = z.int().min(0).max(maxCount);
-/** Milliseconds since 1970, before the year 10000. */
-const timeMs = z.int().min(0).max(253_402_300_799_999);
+/** Milliseconds since 1970, before the year 10000. Negative ones are before every message. */
+const timeMs = z.int().max(253_402_300_799_999);
 
 /** Topics that workers can read: not those of the nodes. */
 export const readableTopicSchema = topicNameSchema.refine(
