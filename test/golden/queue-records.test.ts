@@ -29,6 +29,11 @@ const holds = [{ origin: a, seq: 7, runMs: 0, token, attempt: 3, heldMs: 1_000, 
 const records: Readonly<Record<string, QueueRecord>> = {
   claim: { kind: 'claim', claim },
   release: { kind: 'release', to: claim },
+  'release with unknown leases': {
+    kind: 'release',
+    to: claim,
+    unknown: { messages: new Map([[b, 8]]), leaseMs: 29_000 },
+  },
   define: { kind: 'define', group, token, rules },
   settle: { kind: 'settle', group, replay: noReplay, settled },
   retry: { kind: 'retry', group, replay: token, failures },

@@ -1,11 +1,11 @@
-import { type Claim, compareClaims } from './records.ts';
+import { type Claim, compareClaims, type Release } from './records.ts';
 
 /** The highest claim for each slot on this node's disk, and the last release. */
 export class ClaimBoard {
   readonly #highest = new Map<number, Claim>();
   /** Slots with another claim of the same epoch as the highest. */
   readonly #tied = new Set<number>();
-  readonly #released = new Map<number, Claim>();
+  readonly #released = new Map<number, Release>();
 
   claimed(claim: Claim): void {
     const highest = this.#highest.get(claim.slot);
@@ -15,9 +15,9 @@ export class ClaimBoard {
     if (claim.epoch !== highest?.epoch) this.#tied.delete(claim.slot);
   }
 
-  /** The owner released the slot to this claim. */
-  released(to: Claim): void {
-    if (isHigher(to, this.#released.get(to.slot))) this.#released.set(to.slot, to);
+  released(release: Release): void {
+    const { to } = release;
+    if (isHigher(to, this.#released.get(to.slot)?.to)) this.#released.set(to.slot, release);
   }
 
   get isEmpty(): boolean {
@@ -43,9 +43,10 @@ export class ClaimBoard {
     return epoch < (this.#highest.get(slot)?.epoch ?? 0);
   }
 
-  isReleasedTo(claim: Claim): boolean {
-    const released = this.#released.get(claim.slot);
-    return released !== undefined && compareClaims(released, claim) === 0;
+  /** Returns the release in favour of this claim, if there is one. */
+  releaseTo(claim: Claim): Release | undefined {
+    const release = this.#released.get(claim.slot);
+    return release !== undefined && compareClaims(release.to, claim) === 0 ? release : undefined;
   }
 }
 

@@ -13,10 +13,6 @@ export class Groups {
     return [...this.#groups.keys()].sort();
   }
 
-  some(matches: (state: GroupState) => boolean): boolean {
-    return this.#groups.values().some(matches);
-  }
-
   find(group: string): GroupState | undefined {
     return this.#groups.get(group);
   }

@@ -28,8 +28,8 @@ export interface OwnershipPorts {
 
 export type OwnershipEffect =
   | { readonly type: 'claim'; readonly claims: readonly Claim[] }
-  /** The slot's groups deliver from now on. `isHandedOver`: all leases of a previous owner are written down. */
-  | { readonly type: 'start'; readonly claim: Claim; readonly isHandedOver: boolean }
+  /** The slot's groups deliver from now on. */
+  | { readonly type: 'start'; readonly claim: Claim }
   /** They deliver nothing any more. */
   | { readonly type: 'stop'; readonly slot: number; readonly releaseTo: Claim | undefined }
   | { readonly type: 'ask'; readonly voters: readonly string[]; readonly request: VoteRequest };
@@ -247,7 +247,7 @@ export class Ownership {
       this.#review(tenure, nowMs);
     } else if (state === 'waiting') {
       // With epoch 1, there was no owner before: a majority would know its claim, and the two would be tied.
-      const isFree = claim.epoch === 1 || board.isReleasedTo(claim);
+      const isFree = claim.epoch === 1 || board.releaseTo(claim) !== undefined;
       if (!isFree && nowMs < (tenure.majorityMs ?? nowMs) + this.#waitMs) return;
       tenure.state = 'sampling';
       tenure.samplingMs = nowMs;
@@ -255,7 +255,7 @@ export class Ownership {
     } else if (state === 'sampling' && this.#hasMajorityOfData(tenure)) {
       tenure.state = 'active';
       this.#vainClaims.delete(claim.slot);
-      this.#effects.push({ type: 'start', claim, isHandedOver: claim.epoch === 1 || board.isReleasedTo(claim) });
+      this.#effects.push({ type: 'start', claim });
     }
   }
 

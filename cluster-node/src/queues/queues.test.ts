@@ -587,30 +587,54 @@ describe('an ordered work queue', () => {
     assert.deepEqual(seqs(node.lease(10, 'billing')), [first.seq + 2]);
   });
 
-  it('is not released to another node while a worker of an earlier owner may have one of its keys', () => {
-    const node = new SingleNode();
-    node.define({ isOrdered: true });
-    node.publish({ key: 'a' });
-    const recordsOf = (kind) => node.disk.records(new Map()).filter(({ record }) => record.kind === kind);
-    /** Another node claims the slot and dies, so that this one takes it back. Returns whether it was released. */
-    const isReleased = () => {
-      const before = recordsOf('release').length;
-      const epoch = Math.max(...recordsOf('claim').map(({ record }) => record.claim.epoch)) + 1;
-      const record = { kind: 'claim', claim: { slot: slotOf('jobs'), epoch, origin: 'b', boot: 1 } };
-      node.step({
-        type: 'flushed',
-        sizes: [],
-        records: [{ origin: 'b', seq: epoch, record }],
-        topics: [],
-        written: [],
-      });
-      node.wait(6_000);
-      assert.ok(node.queues.mayDeliver('jobs', node.now.monotonicMs));
-      return recordsOf('release').length > before;
-    };
-    assert.deepEqual([isReleased(), isReleased()], [true, false]);
-    node.wait(40_000);
-    assert.equal(isReleased(), true);
+  describe('that moves while a worker of a crashed owner may have one of its keys', () => {
+    /** A node whose group has a message, and functions that let another node act. */
+    function withOtherNode() {
+      const node = new SingleNode();
+      node.define({ isOrdered: true });
+      node.publish({ key: 'a' });
+      const last = (kind) => node.disk.records(new Map()).findLast(({ record }) => record.kind === kind).record;
+      const receive = (record) =>
+        node.step({ type: 'flushed', sizes: [], records: [{ origin: 'b', seq: 0, record }], topics: [], written: [] });
+      const ownClaim = () =>
+        node.disk.records(new Map()).findLast(({ record }) => record.claim?.slot === slotOf('jobs')).record.claim;
+      const outbid = () =>
+        receive({ kind: 'claim', claim: { ...ownClaim(), epoch: ownClaim().epoch + 1, origin: 'b' } });
+      return { node, last, receive, ownClaim, outbid };
+    }
+
+    it('is released with the rest of that time', () => {
+      const { node, last, outbid } = withOtherNode();
+      /** The other node claims the slot and dies, so that this one takes it back. */
+      const releasedAfter = (ms) => {
+        node.wait(ms);
+        outbid();
+        const { unknown } = last('release');
+        node.wait(6_000);
+        return unknown;
+      };
+      assert.equal(releasedAfter(0), undefined);
+      const [early, late] = [releasedAfter(0), releasedAfter(10_000)];
+      assert.ok(early.leaseMs > 25_000 && early.leaseMs <= 31_500, `${early.leaseMs}`);
+      assert.ok(Math.abs(early.leaseMs - late.leaseMs - 10_000) < 2_000, `${late.leaseMs}`);
+      assert.deepEqual([...early.messages.keys()], ['a']);
+      assert.equal(releasedAfter(40_000), undefined);
+    });
+
+    it('waits only for the rest, and only with the keys of that owner', () => {
+      const { node, receive, ownClaim, outbid } = withOtherNode();
+      const messages = node.disk.vector();
+      const { epoch } = ownClaim();
+      outbid();
+      node.publish({ key: 'b' });
+      while (ownClaim().epoch === epoch) node.wait(100);
+      receive({ kind: 'release', to: ownClaim(), unknown: { messages, leaseMs: 10_000 } });
+      assert.equal(node.lease(10).length, 1);
+      node.wait(10_000);
+      assert.equal(node.lease(10).length, 0);
+      node.wait(1_000);
+      assert.equal(node.lease(10).length, 1);
+    });
   });
 
   it('cannot change its topics once it has settled a message', () => {

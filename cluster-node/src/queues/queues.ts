@@ -20,6 +20,7 @@ import {
   type PlacedRecord,
   type QueueRecord,
   type Token,
+  type UnknownLeases,
 } from './records.ts';
 import { slotOf } from './slots.ts';
 import { Timers } from './timers.ts';
@@ -104,7 +105,7 @@ export class Queues {
   load(records: readonly PlacedRecord[]): void {
     for (const { record } of records) {
       if (record.kind === 'claim') this.#board.claimed(record.claim);
-      else if (record.kind === 'release') this.#board.released(record.to);
+      else if (record.kind === 'release') this.#board.released(record);
       else this.#groups.apply(record);
     }
   }
@@ -417,22 +418,26 @@ export class Queues {
     for (const effect of this.#ownership.advance(now.monotonicMs)) {
       if (effect.type === 'claim') this.#write(effect.claims.map((claim) => ({ kind: 'claim', claim })));
       else if (effect.type === 'ask') this.#emit(effect);
-      else if (effect.type === 'start') this.#start(effect.claim, effect.isHandedOver, now);
+      else if (effect.type === 'start') this.#start(effect.claim, now);
       else this.#stop(effect.slot, effect.releaseTo, now);
     }
   }
 
-  #start(claim: Claim, isHandedOver: boolean, now: Now): void {
+  #start(claim: Claim, { monotonicMs }: Now): void {
+    const { messages = new Map(), leaseMs = 0 } = this.#unknownLeases(claim) ?? {};
     this.#tenures.set(claim.slot, {
       claim,
-      inherited: {
-        startedMs: now.monotonicMs,
-        untilMs: now.monotonicMs + this.#options.leaseMs * clockTolerance,
-        unknown: new Map(isHandedOver ? [] : this.#applied),
-      },
+      inherited: { startedMs: monotonicMs, untilMs: monotonicMs + leaseMs * clockTolerance, unknown: messages },
       checkpoints: new Checkpoints(this.#options.checkpointEvery, this.#applied),
       queues: new Map(),
     });
+  }
+
+  /** Without a release, the previous owner may have delivered any message. */
+  #unknownLeases(claim: Claim): UnknownLeases | undefined {
+    const release = this.#board.releaseTo(claim);
+    if (claim.epoch === 1 || release !== undefined) return release?.unknown;
+    return { messages: new Map(this.#applied), leaseMs: this.#options.leaseMs };
   }
 
   /** Another node owns the slot now, or is about to. */
@@ -449,15 +454,11 @@ export class Queues {
     }
     this.#tenures.delete(slot);
     if (releaseTo === undefined) return;
+    const release = { kind: 'release', to: releaseTo } as const;
+    const { unknown: messages, untilMs } = tenure.inherited;
+    const leaseMs = untilMs - now.monotonicMs;
     // The leases come first: a node that knows of the release also knows them.
-    if (!this.#mayLackLeases(tenure, now)) records.push({ kind: 'release', to: releaseTo });
-    if (records.length > 0) this.#write(records);
-  }
-
-  /** Whether a worker of a crashed owner may still have a key of an ordered group. After a release, the next owner would not wait for it. */
-  #mayLackLeases({ claim: { slot }, inherited }: Tenure, { monotonicMs }: Now): boolean {
-    if (inherited.unknown.size === 0 || monotonicMs >= inherited.untilMs) return false;
-    return this.#groups.some(({ group, rules }) => rules.isOrdered && slotOf(group) === slot);
+    this.#write([...records, leaseMs > 0 ? { ...release, unknown: { messages, leaseMs } } : release]);
   }
 
   #forget(queue: GroupQueue): void {

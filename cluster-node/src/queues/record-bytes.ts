@@ -4,7 +4,7 @@
  * ```
  * 0xff · version u8 = 1 · kind u8
  * 1 claim       slot u8 · epoch u48 · origin 16 · boot epoch u48
- * 2 release     the claim in favour of which the owner stopped, as in 1
+ * 2 release     the claim in favour of which the owner stopped, as in 1 · if leases are unknown: lease u48 ms · vector
  * 3 define      group · token · rules
  * 4 settle      group · replay token · ranges
  * 5 retry       group · replay token · failures
@@ -26,7 +26,17 @@ import { DecodeError } from '@grapevine/shared/log/decode-error.ts';
 import { entryLimits } from '@grapevine/shared/log/entry.ts';
 import { recordMark } from '@grapevine/shared/log/internal-topics.ts';
 import type { Range } from './range-set.ts';
-import type { Claim, Failure, GroupRecord, GroupRules, Hold, LogRanges, QueueRecord, Token } from './records.ts';
+import type {
+  Claim,
+  Failure,
+  GroupRecord,
+  GroupRules,
+  Hold,
+  LogRanges,
+  QueueRecord,
+  Release,
+  Token,
+} from './records.ts';
 
 const version = 1;
 const kinds = ['claim', 'release', 'define', 'settle', 'retry', 'hold', 'checkpoint', 'replay'] as const;
@@ -64,7 +74,7 @@ function encodeOne(record: QueueRecord): Uint8Array {
   writer.u8(version);
   writer.u8(kinds.indexOf(record.kind) + 1);
   if (record.kind === 'claim') writeClaim(writer, record.claim);
-  else if (record.kind === 'release') writeClaim(writer, record.to);
+  else if (record.kind === 'release') writeRelease(writer, record);
   else writeGroupRecord(writer, record);
   return writer.finishPooled();
 }
@@ -93,7 +103,7 @@ function writeGroupRecord(writer: ByteWriter, record: GroupRecord): void {
       writeRanges(writer, record.places);
       break;
     case 'checkpoint':
-      writeList(writer, [...record.replaces], ([origin, size]) => writePlace(writer, origin, size));
+      writeVector(writer, record.replaces);
   }
 }
 
@@ -101,7 +111,7 @@ function readRecord(reader: ByteReader): QueueRecord | undefined {
   const kind = kinds[reader.u8() - 1];
   if (kind === undefined) return undefined;
   if (kind === 'claim') return { kind, claim: readClaim(reader) };
-  if (kind === 'release') return { kind, to: readClaim(reader) };
+  if (kind === 'release') return readRelease(reader);
   const group = readText(reader, reader.u8());
   switch (kind) {
     case 'define':
@@ -128,6 +138,19 @@ function writeClaim(writer: ByteWriter, { slot, epoch, origin, boot }: Claim): v
 
 function readClaim(reader: ByteReader): Claim {
   return { slot: reader.u8(), epoch: reader.u48(), origin: readOrigin(reader), boot: reader.u48() };
+}
+
+function writeRelease(writer: ByteWriter, { to, unknown }: Release): void {
+  writeClaim(writer, to);
+  if (unknown === undefined) return;
+  writer.u48(Math.ceil(unknown.leaseMs));
+  writeVector(writer, unknown.messages);
+}
+
+function readRelease(reader: ByteReader): Release {
+  const release = { kind: 'release', to: readClaim(reader) } as const;
+  if (reader.remaining === 0) return release;
+  return { ...release, unknown: { leaseMs: reader.u48(), messages: readVector(reader) } };
 }
 
 const flags = { ordered: 1, paused: 2 } as const;
@@ -209,6 +232,10 @@ function readHolds(reader: ByteReader): Hold[] {
     heldMs: reader.u48(),
     leaseMs: reader.u48(),
   }));
+}
+
+function writeVector(writer: ByteWriter, vector: Vector): void {
+  writeList(writer, [...vector], ([origin, size]) => writePlace(writer, origin, size));
 }
 
 function readVector(reader: ByteReader): Vector {

@@ -66,6 +66,21 @@ export interface Hold extends Place {
   readonly leaseMs: number;
 }
 
+/** Leases that a crashed owner may have granted without writing them down. */
+export interface UnknownLeases {
+  /** Covers their messages. */
+  readonly messages: Vector;
+  /** How long they could still last when this was written. */
+  readonly leaseMs: number;
+}
+
+/** The owner has stopped, so `to` need not wait until the owner's right has lapsed. All leases are written down, except `unknown`. */
+export interface Release {
+  readonly kind: 'release';
+  readonly to: Claim;
+  readonly unknown?: UnknownLeases;
+}
+
 /** Ranges of one log, for example those in which every message of the group is settled. They also cover entries that do not concern the group. */
 export interface LogRanges {
   readonly origin: string;
@@ -92,11 +107,7 @@ export type GroupRecord =
   | { readonly kind: 'checkpoint'; readonly group: string; readonly replaces: Vector };
 
 /** The entries of the internal topic. Nodes reach the same state in whatever order they receive them. */
-export type QueueRecord =
-  | { readonly kind: 'claim'; readonly claim: Claim }
-  /** The owner has stopped, so `to` need not wait until the owner's right has lapsed. */
-  | { readonly kind: 'release'; readonly to: Claim }
-  | GroupRecord;
+export type QueueRecord = { readonly kind: 'claim'; readonly claim: Claim } | Release | GroupRecord;
 
 /** A record and its position. */
 export interface PlacedRecord extends Place {

@@ -43,10 +43,10 @@ export const queueMutants: readonly Mutant[] = [
     'const hasRight = wasActive;',
   ),
   mutant(
-    'releases a slot while a worker of a crashed owner may have one of its keys',
+    'releases a slot without saying that a worker of a crashed owner may have one of its keys',
     'queues.ts',
-    'if (!this.#mayLackLeases(tenure, now)) records',
-    'records',
+    'leaseMs > 0 ? { ...release, unknown: { messages, leaseMs } } : release',
+    'release',
     'queues.test.ts',
   ),
   mutant(
