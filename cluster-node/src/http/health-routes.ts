@@ -7,7 +7,7 @@ import type { NodeService } from '../node-service.ts';
 import type { QueueService } from '../queue-driver/queue-service.ts';
 import { resource, sendJson } from './routing.ts';
 
-const readingRecords = 'This voter is reading the records of the work queues.';
+const startingVoter = 'This voter is reading the records of the work queues, or asking the other voters.';
 
 /** Routes for supervisors and monitoring, which need no identity: liveness, readiness and metrics. */
 export function healthRoutes(service: NodeService, metrics: Registry, queues: QueueService | undefined): Router {
@@ -18,7 +18,7 @@ export function healthRoutes(service: NodeService, metrics: Registry, queues: Qu
   resource(router, '/readyz', {
     get: [
       (_request, response) => {
-        const reason = service.unready() ?? (queues?.isAboutToVote === true ? readingRecords : undefined);
+        const reason = service.unready() ?? (queues?.isAboutToVote === true ? startingVoter : undefined);
         if (reason !== undefined) {
           throw new GrapevineError('UNAVAILABLE', `Node ${service.name} is not ready: ${reason}`, {
             retryAfterSeconds: 1,

@@ -1,10 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setImmediate as eventLoopRound } from 'node:timers/promises';
 import { ManualClock } from '@grapevine/shared/clock.ts';
 import { queuesTopic } from '@grapevine/shared/log/internal-topics.ts';
 import { systemRandom } from '@grapevine/shared/random.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/origin-log.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
+import { record } from '../core/member.fixture.ts';
 import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
 import { encodeRecord } from '../queues/record-bytes.ts';
 import { noReplay } from '../queues/records.ts';
@@ -20,14 +22,15 @@ function settlement(group) {
 }
 
 /** The driver of node-1, whose disk has 2,000 records. It has begun to read them. */
-async function startDriver(t, voters) {
+async function startDriver(t, voters, others = {}) {
   const { log } = await MemoryLogStore.open(fastTreeHash);
   const origin = new OriginLog('a');
   for (let i = 0; i < 10; i++) await log.commit([origin.segment(Array(200).fill(settlement(`group-${i}`)))]);
   const flushed = () => new Map(log.heads().map((head) => [head.origin, head.size]));
   const driver = new QueueDriver({
     options: { name: 'node-1', origin: origin.id, boot: 1, voters, leaseMs: 30_000, hasLostVotes: false },
-    node: { hasJoined: () => true, canWrite: () => true, flushed, members: () => [] },
+    node: { hasJoined: () => true, canWrite: () => true, flushed, members: () => others.members ?? [] },
+    askVoter: others.askVoter,
     store: log.flushed,
     recent: new RecentMessages(() => false),
     clock: new ManualClock(),
@@ -53,4 +56,21 @@ test('a voter votes only once it has read all records, including older ones that
 test('the readiness of other nodes does not wait for the records', async (t) => {
   const { driver } = await startDriver(t, ['node-2']);
   assert.deepEqual([driver.hasStarted, driver.isAboutToVote], [false, false]);
+});
+
+test('a voter that has started claims nothing before it has heard from all others, whose groups it would take', async (t) => {
+  const vote = { requestId: 0, agreed: [], vector: new Map(), isRecovering: false, doubts: [] };
+  const slow = Promise.withResolvers();
+  const askVoter = async ({ name }) => (name === 'node-2' ? vote : slow.promise);
+  const voters = ['node-1', 'node-2', 'node-3'];
+  const { driver } = await startDriver(t, voters, { members: [record(2), record(3)], askVoter });
+  const availableAfterReview = async () => {
+    await eventLoopRound();
+    driver.review();
+    return driver.available;
+  };
+  await until('it has read the records', () => driver.hasStarted);
+  assert.deepEqual([await availableAfterReview(), driver.isAboutToVote], [[], true]);
+  slow.resolve(vote);
+  assert.deepEqual([await availableAfterReview(), driver.isAboutToVote], [voters, false]);
 });

@@ -120,6 +120,8 @@ export class QueueDriver implements Stoppable {
   #ticket = 0;
   #vote: VoteResponse | undefined;
   #available: readonly string[] = [];
+  /** Whether this node has found out which voters are available. Before, it would claim the groups of others. */
+  #knowsVoters = false;
   #reviewAtMs = 0;
   #loadAtMs = 0;
   #timer: NodeJS.Timeout | undefined;
@@ -154,11 +156,11 @@ export class QueueDriver implements Stoppable {
     return this.#queues !== undefined;
   }
 
-  /** Whether this voter will vote once it has read the records. Until then, no other voter should be restarted. */
+  /** Whether this voter still reads the records, or asks the other voters for the first time. Until that ends, no other voter should be restarted. */
   get isAboutToVote(): boolean {
     const { name, voters } = this.#parts.options;
     // A repair may need other nodes, whose start must not wait for it.
-    return !this.hasStarted && this.#loadAtMs === 0 && voters.includes(name);
+    return !this.#knowsVoters && this.#loadAtMs === 0 && voters.includes(name);
   }
 
   /** The core, for reading its state. Throws `UNAVAILABLE` while this node is starting. */
@@ -203,9 +205,11 @@ export class QueueDriver implements Stoppable {
       return;
     }
     if (nowMs < this.#reviewAtMs) return;
-    this.#reviewAtMs = nowMs + reviewMs;
     const { name } = this.#parts.options;
     const available = this.#voters.available().filter((voter) => !this.#isLeaving || voter !== name);
+    this.#knowsVoters ||= this.#voters.hasTriedAll;
+    if (!this.#knowsVoters) return;
+    this.#reviewAtMs = nowMs + reviewMs;
     if (available.join() === this.#available.join()) return;
     this.#available = available;
     this.#step({ type: 'nodes', available });

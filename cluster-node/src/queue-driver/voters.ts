@@ -52,6 +52,8 @@ export class Voters {
   readonly #fitness: VoterFitness;
   /** When the process of a voter was last asked. */
   readonly #asked = new Map<string, { readonly bootEpoch: number; readonly atMs: number }>();
+  /** Voters of which a request has ended, in whatever way. */
+  readonly #tried = new Set<string>();
   /** Voters that are about to stop, with the start of their processes. */
   readonly #leaving = new Map<string, number>();
 
@@ -85,6 +87,11 @@ export class Voters {
     }
     const capable = running.filter(isCapable).map((voter) => voter.name);
     return this.#fitness.fitAmong([...(isVoter ? [name] : []), ...capable].sort(), this.doubts());
+  }
+
+  /** Whether each running voter has responded or failed to. Until then, `available` lacks voters only because this node has just started. */
+  get hasTriedAll(): boolean {
+    return this.others().every(({ name, state }) => state !== 'alive' || this.#tried.has(name));
   }
 
   /** The voters that this node considers unfit to own groups. */
@@ -141,6 +148,7 @@ export class Voters {
     this.#asked.set(voter.name, { bootEpoch: voter.bootEpoch, atMs: clock.monotonicMs() });
     this.#parts.ask(voter, request, timeoutMs).then(
       (response) => {
+        this.#tried.add(voter.name);
         if (response === undefined) {
           this.#incapable.set(voter.name, voter.bootEpoch);
           return;
@@ -153,6 +161,7 @@ export class Voters {
       },
       // No response is no vote.
       () => {
+        this.#tried.add(voter.name);
         this.#asked.delete(voter.name);
         this.#fitness.failed(voter.name, clock.monotonicMs());
       },
