@@ -58,7 +58,8 @@ export function queueRoutes(queues: QueueService, workers: WorkerActions): Route
     ],
     ...post(async (name, request) => {
       const settings = parseInput(groupSettingsSchema, request.body, 'request');
-      requireGroupAccess(identityOf(request), name, [...(settings.topics ?? []), ...(await queues.topicsOf(name))]);
+      const current = await queues.topicsOf(name, settings.topics ?? [name]);
+      requireGroupAccess(identityOf(request), name, [...(settings.topics ?? []), ...current]);
       await queues.define(name, settings);
       return {};
     }),

@@ -29,10 +29,13 @@ export type GroupFilter = (group: string, topics: readonly string[]) => boolean;
  * `NO_QUORUM` if this node reaches too few voters, and `UNAVAILABLE` while the group has no owner.
  */
 export interface QueueService {
-  /** Whether this node is a voter that does not vote yet, because it still reads the records of the queues. */
+  /** Whether this node is a voter that still reads the records of the queues, or asks the other voters for the first time. */
   readonly isAboutToVote: boolean;
-  /** Returns the topics that a group reads, as far as this node knows. Waits a little for a node that is starting. */
-  topicsOf(group: string): Promise<readonly string[]>;
+  /**
+   * Returns the topics that a group reads, as far as this node knows; none if it was removed. `ifNew`: those with which it is about to be
+   * defined, unless it exists. Waits a little for a node that is starting.
+   */
+  topicsOf(group: string, ifNew?: readonly string[]): Promise<readonly string[]>;
   lease(group: string, wait: LeaseWait): Promise<LeaseResponse>;
   settle(group: string, request: SettleRequest): Promise<SettleResponse>;
   extend(group: string, receipts: readonly string[]): Promise<ExtendResponse>;

@@ -75,14 +75,14 @@ export class WorkerRequests implements QueueService {
     return this.#parts.driver.isAboutToVote;
   }
 
-  async topicsOf(group: string): Promise<readonly string[]> {
+  async topicsOf(group: string, ifNew?: readonly string[]): Promise<readonly string[]> {
     const { driver } = this.#parts;
     const deadlineMs = performance.now() + ownerWaitMs;
     // A node that has just started still reads the records of the queues.
     while (!driver.hasStarted && performance.now() < deadlineMs) await pause(retryMs);
     const state = driver.queues.state(group);
-    // A removed group would read this topic if it were defined once more.
-    return state === undefined || state.isRemoved ? [group] : state.rules.topics;
+    const exists = state !== undefined && !state.isEmpty && !state.isRemoved;
+    return (exists ? undefined : ifNew) ?? state?.rules.topics ?? [group];
   }
 
   async lease(group: string, { count, waitMs, signal }: LeaseWait): Promise<LeaseResponse> {

@@ -316,6 +316,20 @@ describe('work queues', () => {
     assert.deepEqual(await attempt(['queues:work:invoices', 'messages:read:invoices']), { jobs: [] });
   });
 
+  it('let a caller define its group on a topic that it may read, also after a removal', async () => {
+    const { queues } = cluster.client;
+    const printer = callerWith(['queues:work:printer', 'messages:read:tickets']);
+    await assert.rejects(queues.define(printer, 'printer', {}), { code: 'FORBIDDEN' });
+    await queues.define(printer, 'printer', { topics: ['tickets'] });
+    await queues.remove(printer, 'printer');
+    const attempt = () => queues.lease(printer, 'printer', { waitMs: 0 }).catch(({ code }) => code === 'NO_GROUP');
+    await until('its workers learn of the removal', attempt);
+    await assert.rejects(queues.define(printer, 'printer', {}), { code: 'FORBIDDEN' });
+    await queues.define(printer, 'printer', { topics: ['tickets'] });
+    await queues.define(caller, 'printer', { topics: ['salaries'] });
+    await assert.rejects(queues.define(printer, 'printer', { topics: ['tickets'] }), { code: 'FORBIDDEN' });
+  });
+
   it('reject invalid requests', async () => {
     const { queues } = cluster.client;
     const invalid = { code: 'INVALID_ARGUMENT' };
