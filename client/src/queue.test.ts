@@ -144,6 +144,13 @@ test('a failure that cannot be reported as it is affects no other job', async ()
   );
 });
 
+test('a replay from before 1970 repeats everything', async () => {
+  const sent = [];
+  const queue = queueWith(async ({ body }) => sent.push(body));
+  await queue.replay(new Date('1960-01-01'));
+  assert.partialDeepStrictEqual(sent, [{ fromMs: 0 }]);
+});
+
 test('refuses invalid times, invalid settings and workers without a function, before it sends anything', async () => {
   const queue = queueWith(async ({ method }) => assert.fail(`${method} was called`));
   const never = new Date('yesterday');

@@ -379,7 +379,8 @@ class Worker {
 function msOf(time: Date): number {
   const ms = time.getTime();
   if (Number.isNaN(ms)) throw new RangeError('Expected a valid date.');
-  return ms;
+  // The API has no negative times, and no message is that old.
+  return Math.max(0, ms);
 }
 
 /** Why a job failed. The server refuses half characters, and with them the settlements of other jobs in the same call. */
