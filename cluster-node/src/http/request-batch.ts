@@ -25,7 +25,7 @@ type Responses = PublishBatchResponse['responses'];
 
 /**
  * Responds to each request of a batch as if it had been sent by itself to `route`. Resolves once all of them have their responses, which are in the
- * same order.
+ * same order. Calls `respond` for all of them before it returns.
  */
 export async function respondToEach<Request extends BatchedRequest>(
   { verifier, failures, clock, requestSeconds }: RequestBatchOptions,

@@ -17,6 +17,7 @@ import { z } from 'zod';
 import type { LeaseWait, QueueService } from '../queue-driver/queue-service.ts';
 import { requireGroupAccess } from './queue-access.ts';
 import { type RequestBatchOptions, respondToEach } from './request-batch.ts';
+import { SharedWork } from './shared-work.ts';
 
 /** The requests that workers send all the time, by the last part of their path: `POST /v1/queues/GROUP/ACTION`. */
 export const workerActions = ['lease', 'settle', 'work', 'extend'] as const;
@@ -72,18 +73,21 @@ export class WorkerActions
   /** Does the work of several workers. BFFs combine their requests like publishes. */
   async workForEach(body: unknown, signal: AbortSignal): Promise<PublishBatchResponse> {
     const { works } = parseInput(workBatchSchema, body, 'request');
-    const respond = async (identity: Identity, one: (typeof works)[number]) => {
+    const shared = new SharedWork();
+    const responses = respondToEach(this.#batches, '/v1/queues/:group/work', works, async (identity, one) => {
       requireScope(identity, 'queues:work');
       const group = parseInput(groupNameSchema, one.group, 'group');
-      const request = { identity, group, body: one.request, signal };
-      const work = parseInput(singleWorkSchema, one.request, 'request');
-      return { status: 200, body: await this.#work(request, work) };
-    };
-    return { responses: await respondToEach(this.#batches, '/v1/queues/:group/work', works, respond) };
+      const request = parseInput(singleWorkSchema, one.request, 'request');
+      return { status: 200, body: await shared.add(identity, group, request) };
+    });
+    shared.serve(({ identity, group, settlements, count }) =>
+      this.#work({ identity, group, signal }, { settlements, count, waitMs: 0 }),
+    );
+    return { responses: await responses };
   }
 
   async #work(
-    { identity, group, signal }: WorkerRequest,
+    { identity, group, signal }: Omit<WorkerRequest, 'body'>,
     { settlements, count, waitMs }: z.output<typeof workRequestSchema>,
   ): Promise<WorkResponse> {
     requireGroupAccess(identity, group, await this.#queues.topicsOf(group));
