@@ -79,7 +79,7 @@ export class NodeChannel {
     this.#clock = clock;
     this.health = new NodeHealth(clock);
     this.host = new HostWatch(url);
-    this.works = new RequestCombiner((request) => this.request(request), clock, works);
+    this.works = new RequestCombiner((request) => this.#requestNow(request), clock, works);
     const connect = connector({ timeoutMs: connectTimeoutMs, tls });
     const forCalls = { connect, maxConnections, clock };
     this.#calls = { GET: new HttpClient(url, forCalls), POST: new HttpClient(url, forCalls) };
@@ -100,7 +100,7 @@ export class NodeChannel {
   publishes(group: string): RequestCombiner {
     let queue = this.#publishes.get(group);
     if (queue === undefined) {
-      queue = new RequestCombiner((request) => this.request(request), this.#clock);
+      queue = new RequestCombiner((request) => this.#requestNow(request), this.#clock);
       this.#publishes.set(group, queue);
     }
     return queue;
@@ -117,7 +117,7 @@ export class NodeChannel {
     const abort = (): void => call.abort(signal?.reason);
     const timer = setTimeout(() => {
       call.abort(new NodeFailure('timeout', `${this.url} did not respond within ${Math.ceil(timeoutMs)} ms`));
-    }, timeoutMs);
+    }, timeoutMs).unref();
     signal?.addEventListener('abort', abort);
     const leaveHost = this.#whenVanished(quietCallMs, () =>
       call.abort(this.#vanished(call.isSent ? 'timeout' : 'refused')),
@@ -167,6 +167,13 @@ export class NodeChannel {
       this.#streams.destroy(),
     ]);
     this.host.stop();
+  }
+
+  /** A combiner has waited for the event loop already. */
+  #requestNow(request: ChannelRequest): Promise<ChannelResponse> {
+    const response = this.request(request);
+    this.#calls[request.method].dispatchNow();
+    return response;
   }
 
   /** Checks every `everyMs` whether the host has vanished, and then calls `listener`. The returned function stops the checks. */

@@ -93,6 +93,8 @@ export class RequestCombiner {
     const abort = (): void => reject(signal?.reason);
     signal?.addEventListener('abort', abort, { once: true });
     const timer = setTimeout(() => reject(new NodeFailure('timeout', 'a request got no response in time')), timeoutMs);
+    // Node keeps its list of such timers when the last one is cleared, and need not build another for the next request.
+    timer.unref();
     this.#waiting.push({ request, resolve, reject });
     this.#sendSoon();
     try {

@@ -64,6 +64,19 @@ function send(client, options = {}, sink = {}) {
 }
 const ask = (...args) => send(...args).outcome;
 
+test('a request waits for the event loop, unless its caller has done so', async (t) => {
+  const { client } = await start(
+    t,
+    rawServer((socket) => socket.write(empty)),
+  );
+  await ask(client);
+  const { outgoing, outcome } = send(client);
+  assert.equal(outgoing.sent, false);
+  client.dispatchNow();
+  assert.equal(outgoing.sent, true);
+  assert.equal((await outcome).status, 200);
+});
+
 test("Node's server gets every kind of body unchanged, on one connection", async (t) => {
   const echo = createHttpServer(async (request, response) => {
     const framing = request.headers['transfer-encoding'] ?? request.headers['content-length'];

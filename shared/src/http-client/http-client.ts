@@ -61,6 +61,11 @@ export class HttpClient {
     return request;
   }
 
+  /** Sends waiting requests now. It is for callers that have just waited for the event loop themselves, in an immediate or a timer. */
+  dispatchNow(): void {
+    this.#dispatch();
+  }
+
   /** Accepts no more requests. Resolves when the open ones have ended and all connections are closed. */
   close(): Promise<void> {
     this.#closed ??= Promise.withResolvers();
