@@ -59,11 +59,11 @@ export class Publisher {
     this.#parts = parts;
   }
 
-  async publish(author: string, request: PublishRequest): Promise<PublishOutcome> {
+  /** Throws immediately if a message is invalid. */
+  publish(author: string, request: PublishRequest): Promise<PublishOutcome> {
     const { messages } = request;
-    if (messages.some(({ idempotencyKey }) => idempotencyKey !== undefined))
-      return await this.#publishOnce(author, request);
-    return await this.#write(
+    if (messages.some(({ idempotencyKey }) => idempotencyKey !== undefined)) return this.#publishOnce(author, request);
+    return this.#write(
       messages.map((message, index) => this.#draftAt(index, author, message)),
       request,
     );

@@ -53,6 +53,7 @@ import { Retention } from './retention/retention.ts';
 import { observeRetention } from './retention/retention-metrics.ts';
 import { RetentionRules } from './retention/rules.ts';
 import { noWork } from './retention/unfinished-work.ts';
+import { signLastCommit } from './sign-last-commit.ts';
 import { StoreHealth } from './store-health.ts';
 import { advertisedHost } from './transport/advertised-host.ts';
 import { SealedTransport } from './transport/sealed-transport.ts';
@@ -88,6 +89,7 @@ export async function startNodeService(config: Config, logger: Logger): Promise<
   opened.defer(() => store.close());
   claimFolder(settings.dataDir, settings.name);
   if (store.recovered.length > 0) logger.error({ origins: store.recovered }, 'rebuilt damaged trees or heads');
+  await signLastCommit(store.log, settings.dataDir, logger);
   const { signer, keepsOrigin } = openOwnOrigin(settings.dataDir, {
     heads: store.log.heads(),
     wallMs: systemClock.wallMs(),

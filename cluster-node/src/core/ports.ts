@@ -6,6 +6,9 @@ import type { LogStore } from '../store/log-store.ts';
 /** The part of the log that the core reads. It writes only through `commit` effects. */
 export type LogReader = Pick<LogStore, 'heads' | 'segmentsFrom' | 'tree' | 'closedLogs'>;
 
+/** Learns of the only segment of a commit before it is signed. It is a hint for the disk: the effect follows in the same step. */
+export type WriteAhead = LogStore['writeAhead'];
+
 /** The time on both clocks, passed to the core with every event. */
 export interface Now {
   readonly wallMs: number;
@@ -19,4 +22,5 @@ export interface CorePorts {
   readonly verifier: HeadVerifier;
   readonly signer: HeadSigner;
   readonly random: Random;
+  readonly writeAhead?: WriteAhead;
 }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import fc from 'fast-check';
+import { unsignedEntries } from '../wire/segment.ts';
 import { draft, TestOrigin, tipsOver } from './origin.fixture.ts';
 
 describe('the writer', () => {
@@ -45,6 +46,18 @@ describe('the writer', () => {
     }
     const tickets = (): number[] => writer.write(0, 5_000).placed.map(({ ticket }) => ticket);
     assert.deepEqual([tickets(), tickets(), tickets()], [[0, 1], [2], []]);
+  });
+
+  it('announces a segment before signing it, if it is the only one and has records of the nodes', () => {
+    const { writer } = new TestOrigin(1);
+    const announced = (isRecord: boolean, ...bodies: number[]) => {
+      const seqs: number[][] = [];
+      writer.offer({ ticket: 1, drafts: [draft()], acks: 1, deadlineMs: 0 });
+      writer.offer({ ticket: 2, drafts: bodies.map((bytes) => draft(bytes)), acks: 1, deadlineMs: 0, isRecord });
+      writer.write(0, 1e6, (unsigned) => seqs.push(unsignedEntries(unsigned).map(({ seq }) => seq)));
+      return seqs;
+    };
+    assert.deepEqual([announced(true, 10), announced(false, 10), announced(true, 40_000, 40_000)], [[[0, 1]], [], []]);
   });
 
   it('rejects publishes that do not fit into its queue, but never the only one', () => {

@@ -1,11 +1,13 @@
 import { toHex } from '@grapevine/shared/log/bytes.ts';
 import type { Entry } from '@grapevine/shared/log/entry.ts';
-import { type HeadSigner, headBytes } from '@grapevine/shared/log/head.ts';
+import type { HeadSigner } from '@grapevine/shared/log/head.ts';
 import { type HybridClock, hlcToHex } from '@grapevine/shared/log/hlc.ts';
 import { hashAt } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { CheckedSegment } from '../store/log-store.ts';
-import { beginSegment, maxSegmentRecords } from '../wire/segment.ts';
+import { maxSegmentRecords } from '../wire/segment.ts';
 import type { LogTips } from './log-tips.ts';
+import type { WriteAhead } from './ports.ts';
+import { signSegment } from './sign-segment.ts';
 
 /** A message that a client publishes, before it has a position in a log. */
 export type EntryDraft = Omit<Entry, 'origin' | 'seq' | 'hlc'>;
@@ -101,12 +103,28 @@ export class Writer {
 
   /**
    * Returns signed segments for queued publishes, up to `maxBytes` of entries, and these publishes with their
-   * placements. The drafts of one publish are never split over two calls.
+   * placements. The drafts of one publish are never split over two calls. Calls `writeAhead` if there is only one segment, and it
+   * contains records of the nodes.
    */
-  write(wallMs: number, maxBytes: number): { segments: CheckedSegment[]; placed: PlacedPublish[] } {
+  write(
+    wallMs: number,
+    maxBytes: number,
+    writeAhead?: WriteAhead,
+  ): { segments: CheckedSegment[]; placed: PlacedPublish[] } {
     const taken = this.#dequeue(maxBytes);
     const placements: Placement[] = [];
-    const segments = groupForSegments(taken).map((group) => this.#signSegment(group, wallMs, placements));
+    const groups = groupForSegments(taken);
+    // Release 0.1.0 would not find an unsigned segment after a crash. Those who can return to it without a loss have no such records.
+    const isAhead = groups.length === 1 && taken.some(({ isRecord }) => isRecord === true);
+    const segments = groups.map((group) => {
+      const entries = this.#entriesOf(group, wallMs);
+      const checked = signSegment(entries, this.#signer, this.#tips, isAhead ? writeAhead : undefined);
+      entries.forEach(({ seq, hlc }, i) => {
+        // Parts of one long text would be cheaper here, but `JSON.stringify` would take twice as long for the whole response.
+        placements.push({ id: toHex(hashAt(checked.leafHashes, i)), seq, hlc: hlcToHex(hlc) });
+      });
+      return checked;
+    });
     let at = 0;
     // Naming the members is several times faster than copying all but one.
     const placed = taken.map(({ ticket, drafts, acks, deadlineMs, isRecord = false }): PlacedPublish => {
@@ -131,23 +149,12 @@ export class Writer {
     return this.#queue.splice(0, count).map(({ publish }) => publish);
   }
 
-  #signSegment(drafts: readonly EntryDraft[], wallMs: number, placements: Placement[]): CheckedSegment {
-    const { origin, publicKey } = this.#signer;
+  /** Gives the drafts the next positions and clock values of the log. */
+  #entriesOf(drafts: readonly EntryDraft[], wallMs: number): Entry[] {
+    const { origin } = this.#signer;
     const firstSeq = this.#tips.size(origin);
     const firstHlc = this.#clock.tick(wallMs, drafts.length);
-    const entries = drafts.map((draft, i) => entryOf(draft, origin, firstSeq + i, firstHlc + (ticks[i] ?? 0n)));
-    const { records, close } = beginSegment(entries);
-    const { frontier, leafHashes, nodes } = this.#tips.grow(origin, records);
-    const size = frontier.size;
-    const head = { origin, size, root: frontier.root(), hlc: firstHlc + BigInt(drafts.length - 1) };
-    const signed = { ...head, publicKey, signature: this.#signer.sign(headBytes(head)) };
-    const segment = close(signed);
-    this.#tips.advance(origin, frontier);
-    entries.forEach((entry, i) => {
-      // Parts of one long text would be cheaper here, but `JSON.stringify` would take twice as long for the whole response.
-      placements.push({ id: toHex(hashAt(leafHashes, i)), seq: entry.seq, hlc: hlcToHex(entry.hlc) });
-    });
-    return { segment, entries, leafHashes, nodes };
+    return drafts.map((draft, i) => entryOf(draft, origin, firstSeq + i, firstHlc + (ticks[i] ?? 0n)));
   }
 }
 

@@ -1,4 +1,15 @@
-import { closeSync, fsyncSync, openSync, readdirSync, renameSync, rmSync, writeSync } from 'node:fs';
+import {
+  closeSync,
+  fsyncSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  type Stats,
+  statSync,
+  writeSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { fromHex, toHex } from '@grapevine/shared/log/bytes.ts';
@@ -10,6 +21,7 @@ import { readIfPresent } from '../store/durable-file.ts';
 const fileName = 'origin.key';
 /** The secret in hex, followed by a line end. */
 const contentPattern = /^[0-9a-f]{64}\n$/;
+const contentBytes = 65;
 
 /**
  * Reads the secret of this node's origin, 32 bytes, from `origin.key` in the data folder. Creates it at the first start. The
@@ -38,6 +50,24 @@ export function retireOriginKey(dataDir: string, origin: string): void {
   } catch (error) {
     throw unusable(path, error);
   }
+}
+
+/** The secrets in all files of the data folder: the current one, retired ones, and those that an operator has renamed. Throws `DATA_DIR_UNUSABLE`. */
+export function readAllOriginKeys(dataDir: string): Uint8Array[] {
+  try {
+    return readdirSync(dataDir)
+      .map((name) => join(dataDir, name))
+      .filter((path) => hasKeySize(statSync(path, { throwIfNoEntry: false })))
+      .map((path) => readFileSync(path, 'utf8'))
+      .filter((content) => contentPattern.test(content))
+      .map((content) => fromHex(content.trimEnd()));
+  } catch (error) {
+    throw unusable(`read the keys in ${dataDir}`, error);
+  }
+}
+
+function hasKeySize(file: Stats | undefined): boolean {
+  return file?.isFile() === true && file.size === contentBytes;
 }
 
 /** Number of retired keys in this data folder. Throws `DATA_DIR_UNUSABLE`. */

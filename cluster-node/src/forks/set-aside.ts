@@ -17,11 +17,18 @@ import { hashAt } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { FoundSegment } from '../damage/read-segment.ts';
 import { diskTrouble } from '../store/disk-trouble.ts';
 import { messageJson } from '../views/message-json.ts';
+import type { CompleteEntry } from '../views/stored-entry.ts';
 import { encodeFrames } from '../wire/segment-frames.ts';
 
 /** The part of a data folder where replaced branches are kept. */
 export function setAsideFolder(dataDir: string): string {
   return join(dataDir, 'set-aside');
+}
+
+/** A line of `messages.jsonl`. */
+export function messageLine(stored: CompleteEntry): string {
+  const { idempotencyKey = null } = stored.entry;
+  return `${JSON.stringify({ ...messageJson(stored), idempotencyKey })}\n`;
 }
 
 /** Writes one such folder. Every method throws `DISK_FULL` or `DISK_FAILED` if it cannot write. */
@@ -57,9 +64,7 @@ export class SetAside {
   async add({ segment, entries, leafHashes }: FoundSegment): Promise<void> {
     const lines = entries.flatMap((entry, i) => {
       if (entry?.body === undefined || entry.seq < this.#fork.seq) return [];
-      const id = toHex(hashAt(leafHashes, i));
-      const { idempotencyKey = null } = entry;
-      return [`${JSON.stringify({ ...messageJson({ id, entry }), idempotencyKey })}\n`];
+      return [messageLine({ id: toHex(hashAt(leafHashes, i)), entry })];
     });
     await onDisk(async () => {
       await this.#segments.appendFile(encodeFrames([segment.bytes]));

@@ -27,6 +27,7 @@ import {
 import type { Stretch } from '../store/quarantine.ts';
 import { completeViews, hasLaterViews, requireSchema } from '../store/schema.ts';
 import { originsIn, treeOf } from '../store/stored-log.ts';
+import { unsignedPlace } from '../store/unsigned-segment.ts';
 import { postedBytes, postedRecords } from '../views/postings.ts';
 import { projectSegment } from '../views/projection.ts';
 import { allRecords, decodeRecord } from '../views/state-records.ts';
@@ -51,8 +52,8 @@ export interface RebuildOptions {
 }
 
 /**
- * Fills the empty `target` with the data rebuilt from the segments in `source`. Copies quarantine, fork evidence, retention
- * and the journal's position. Quarantines segments that do not lead to their signed head and keeps the old views of their
+ * Fills the empty `target` with the data rebuilt from the segments in `source`. Copies quarantine, fork evidence, retention,
+ * an unsigned segment and the journal's position. Quarantines segments that do not lead to their signed head and keeps the old views of their
  * entries, since these cannot be rebuilt. Throws `DATA_DAMAGED` if it cannot determine where a log ends; `target` is then
  * unusable.
  */
@@ -61,7 +62,9 @@ export async function rebuild(source: KeyValueReader, target: KeyValueStore, opt
   for (const table of ['quarantine', 'forks', 'retention'] as const) {
     await copy(target, table, everything, (range) => source.range(table, range));
   }
-  await copy(target, 'meta', archiveNotes, (range) => source.range('meta', range));
+  for (const notes of [archiveNotes, { from: unsignedPlace.key, to: successor(unsignedPlace.key) }]) {
+    await copy(target, 'meta', notes, (range) => source.range('meta', range));
+  }
   const origins = [...new Set([...originsIn(source, 'heads'), ...originsIn(source, 'segments')])].sort();
   await target.write(origins.flatMap((origin, ordinal) => originRecords(source, origin, ordinal)));
   options.onProgress(0, entriesIn(target));

@@ -84,7 +84,7 @@ const blankHeader = new Uint8Array(headerBytes);
  */
 export function beginSegment(
   entries: readonly Entry[],
-): Pick<Segment, 'records'> & { close(head: SignedHead): Segment } {
+): Pick<Segment, 'records' | 'bytes'> & { close(head: SignedHead): Segment } {
   entryWriter.reset();
   entryWriter.bytes(blankHeader);
   const lengths = entries.map((entry) => {
@@ -112,7 +112,20 @@ export function beginSegment(
     bytes.set(headerWriter.take());
     return segment;
   };
-  return { records, close };
+  return { records, bytes, close };
+}
+
+/** Decodes the entries in the bytes of `beginSegment`, with or without the head. Throws `DecodeError`. */
+export function unsignedEntries(bytes: Uint8Array): Entry[] {
+  const reader = new ByteReader(bytes);
+  reader.bytes(headerBytes);
+  const entries: Entry[] = [];
+  while (reader.remaining > 0) {
+    const record = readRecord(reader);
+    if (record.kind !== 'entry') throw new DecodeError('Expected only entries in an unsigned segment.');
+    entries.push(decodeEntry(record.bytes));
+  }
+  return entries;
 }
 
 /**

@@ -12,16 +12,20 @@ export const names = ['node-1', 'node-2', 'node-3'];
 
 export type QueueNodes = Awaited<ReturnType<typeof startQueueNodes>>;
 
-/** Starts three voters and a client for them, as a BFF has one. */
-export async function startQueueNodes(resources: AsyncDisposableStack, options: Partial<NodeFamilyOptions> = {}) {
+/** Starts three voters, or those with these numbers, and a client for them, as a BFF has one. */
+export async function startQueueNodes(
+  resources: AsyncDisposableStack,
+  options: Partial<NodeFamilyOptions> = {},
+  numbers = [1, 2, 3],
+) {
   const { path: dataDir } = resources.use(await temporaryFolder());
   const basePort = await freeBasePort(3);
   const environment = { GRAPEVINE_NODE__QUEUES__VOTERS: JSON.stringify(names) };
   const family = resources.use(await NodeFamily.create({ dataDir, basePort, environment, ...options }));
-  const nodes = await Promise.all([1, 2, 3].map((number) => family.start(number)));
+  const nodes = await Promise.all(numbers.map((number) => family.start(number)));
   const client = new ClusterClient({
     name: 'bff-service',
-    seeds: [1, 2, 3].map((number) => `http://127.0.0.1:${basePort + number}`),
+    seeds: numbers.map((number) => `http://127.0.0.1:${basePort + number}`),
     signer: new IdentitySigner(readIdentityKey(join(dataDir, 'cluster.key'), 'node-identity'), 'node', systemClock),
     clock: systemClock,
     random: systemRandom,

@@ -1,0 +1,138 @@
+import assert from 'node:assert/strict';
+import { hash } from 'node:crypto';
+import { cpSync, existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { toHex } from '@grapevine/shared/log/bytes.ts';
+import { queuesTopic } from '@grapevine/shared/log/internal-topics.ts';
+import { filesWith } from '@grapevine/test/e2e/erasure/texts-in-files.ts';
+import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
+import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
+import { pino } from 'pino';
+import { tipsOver } from './core/origin.fixture.ts';
+import { signSegment } from './core/sign-segment.ts';
+import { rebuildFolder } from './fsck/rebuild-folder.ts';
+import { fsck } from './fsck.ts';
+import { openNodeStore } from './node-store.ts';
+import { signLastCommit } from './sign-last-commit.ts';
+import { readUnsigned, unsignedPlace } from './store/unsigned-segment.ts';
+
+const earlier = [{ body: 'earlier' }];
+const last = [
+  { topic: 'jobs', body: 'the last text', key: 'k', idempotencyKey: 'once', headers: { a: 'ü' } },
+  { topic: queuesTopic, body: Uint8Array.of(1, 2) },
+];
+
+/** Returns a data folder as a crash leaves it after two acknowledged commits, and the segment of the second. */
+async function crashed(t) {
+  const root = await temporaryFolder();
+  t.after(() => root[Symbol.asyncDispose]());
+  const [running, folder] = [join(root.path, 'running'), join(root.path, 'crashed')];
+  const origin = new OriginLog('own');
+  const store = await openNodeStore(running);
+  writeFileSync(join(running, 'origin.key'), `${hash('sha256', 'own')}\n`);
+  // The database gets nothing before the copy.
+  t.mock.timers.enable({ apis: ['setTimeout'] });
+  const tips = tipsOver();
+  const segments = [];
+  for (const messages of [earlier, last]) {
+    const { entries } = origin.segment(messages);
+    const checked = signSegment(entries, origin.signer, tips, (unsigned) => store.log.writeAhead(unsigned));
+    await store.log.commit([checked]);
+    segments.push(checked.segment.bytes);
+  }
+  cpSync(running, folder, { recursive: true });
+  t.mock.timers.reset();
+  await store.close();
+  return { folder, origin, segments };
+}
+
+/** Starts on the folder, and returns the stored segments and what was logged. */
+async function start(folder, origin, before = async (_log) => {}) {
+  const errors = [];
+  const store = await openNodeStore(folder);
+  assert.equal(store.log.heads()[0]?.size, 1, 'the last commit is unsigned');
+  await before(store.log);
+  await signLastCommit(store.log, folder, pino({}, { write: (line) => errors.push(JSON.parse(line)) }));
+  assert.deepEqual(readUnsigned(store.log.flushed), []);
+  const segments = store.log.segmentsFrom(origin.id, 0, 1e6).map((bytes) => new Uint8Array(bytes));
+  await store.close();
+  assert.deepEqual((await fsck(folder)).problems, []);
+  return { segments, errors };
+}
+
+const linesOf = (file) =>
+  readFileSync(file, 'utf8')
+    .split('\n')
+    .slice(0, -1)
+    .map((line) => JSON.parse(line));
+
+const preparations = {
+  'a crash': () => {},
+  'a crash and a renamed key': (folder) => renameSync(join(folder, 'origin.key'), join(folder, 'old key')),
+  'a crash and a rebuild': (folder) => rebuildFolder(folder, () => {}),
+  'another crash during the start': async (folder) => (await openNodeStore(folder)).close(),
+};
+for (const [name, prepare] of Object.entries(preparations)) {
+  test(`after ${name}, the last commit gets the bytes with which it was acknowledged`, async (t) => {
+    const { folder, origin, segments } = await crashed(t);
+    await prepare(folder);
+    assert.deepEqual(await start(folder, origin), { segments, errors: [] });
+    assert.equal(existsSync(join(folder, 'set-aside')), false);
+  });
+}
+
+test('a commit that is in the log already is not repeated', async (t) => {
+  const { folder, origin, segments } = await crashed(t);
+  const sign = (log) => log.commit([signSegment(readUnsigned(log.flushed), origin.signer, tipsOver(log))]);
+  assert.deepEqual(await start(folder, origin, sign), { segments, errors: [] });
+});
+
+test('without the key, its messages are set aside with their ids', async (t) => {
+  const { folder, origin, segments } = await crashed(t);
+  rmSync(join(folder, 'origin.key'));
+  const started = await start(folder, origin);
+  assert.deepEqual(started.segments, segments.slice(0, 1));
+  const [{ reason, file }] = started.errors;
+  assert.match(reason, /key of its origin/);
+  const again = new OriginLog('own');
+  again.segment(earlier);
+  const id = toHex(again.segment(last).leafHashes.subarray(0, 32));
+  assert.deepEqual(
+    linesOf(file).map((line) => [line.id, line.body, line.idempotencyKey]),
+    [[id, 'the last text', 'once']],
+  );
+});
+
+test('if an earlier release has continued the log, its messages are set aside', async (t) => {
+  const { folder, origin } = await crashed(t);
+  const other = new OriginLog('own');
+  other.segment(earlier);
+  const continued = other.segment([{}, {}, {}]);
+  const { segments, errors } = await start(folder, origin, (log) => log.commit([continued]));
+  assert.deepEqual(segments[1], continued.segment.bytes);
+  assert.deepEqual(readdirSync(join(folder, 'set-aside')), [`${origin.id}-1-unsigned.jsonl`]);
+  assert.equal(linesOf(errors[0].file)[0].body, 'the last text');
+});
+
+test('an unsigned segment that is damaged does not prevent the start', async (t) => {
+  const { folder, origin, segments } = await crashed(t);
+  const damage = (log) => log.maintain((batch) => batch.put('meta', unsignedPlace.key, Uint8Array.of(1)));
+  const started = await start(folder, origin, damage);
+  assert.deepEqual(started.segments, segments.slice(0, 1));
+  assert.match(started.errors[0].msg, /damaged/);
+});
+
+test('wiping the files leaves nothing of the unsigned segment', async (t) => {
+  const { folder } = await crashed(t);
+  const store = await openNodeStore(folder);
+  // Keys between those of the journal and the unsigned segment, so that transfers do not change its page.
+  await store.log.maintain((batch) => {
+    for (let i = 0; i < 200; i++) batch.put('meta', Buffer.from(`t${i}`), new Uint8Array(100));
+  });
+  await store.wipe([], t.signal);
+  await store.log.maintain((batch) => batch.delete('meta', unsignedPlace.key));
+  await store.wipe([], t.signal);
+  await store.close();
+  assert.deepEqual(await filesWith(folder, 'the last text'), []);
+});
