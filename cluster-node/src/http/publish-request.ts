@@ -8,18 +8,13 @@ import { isInternalTopic } from '@grapevine/shared/log/internal-topics.ts';
 import { traced } from '@grapevine/shared/tracing/current-span.ts';
 import type { NodeService, PublishOutcome } from '../node-service.ts';
 
-/**
- * Publishes the request in a parsed body for the caller with this identity, and returns the response. Throws `FORBIDDEN` if the caller may not
- * write to all of the topics, `INVALID_TOPIC` if only topic names are invalid, and `INVALID_ARGUMENT` for anything else that is invalid.
- */
+/** Publishes the request in a parsed body for the caller with this identity, and returns the response. Throws like `allowedPublish`. */
 export async function publishFor(
   identity: Identity,
   body: unknown,
   service: Pick<NodeService, 'publish'>,
 ): Promise<{ readonly status: 201 | 202; readonly body: Omit<PublishOutcome, 'acknowledged'> }> {
-  requireScope(identity, 'messages:write');
-  const request = usualPublish(body) ?? decodePublish(body);
-  requireTopics(identity, request);
+  const request = allowedPublish(identity, body);
   // The span covers the time in the queue, the flush and the wait for other nodes.
   const { acknowledged, results, token } = await traced(
     'publish',
@@ -28,6 +23,17 @@ export async function publishFor(
     () => service.publish(identity.subject, request),
   );
   return { status: acknowledged ? 201 : 202, body: { results, token } };
+}
+
+/**
+ * Decodes a parsed body. Throws `FORBIDDEN` if the caller may not write to all of the topics, `INVALID_TOPIC` if only topic names are invalid,
+ * and `INVALID_ARGUMENT` for anything else that is invalid.
+ */
+export function allowedPublish(identity: Identity, body: unknown): PublishRequest {
+  requireScope(identity, 'messages:write');
+  const request = usualPublish(body) ?? decodePublish(body);
+  requireTopics(identity, request);
+  return request;
 }
 
 function decodePublish(body: unknown): PublishRequest {

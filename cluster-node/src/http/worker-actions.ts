@@ -1,3 +1,4 @@
+import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type { PublishBatchResponse } from '@grapevine/shared/contracts/publish-batch.ts';
 import {
   type ExtendResponse,
@@ -5,6 +6,7 @@ import {
   groupNameSchema,
   type LeaseResponse,
   leaseRequestSchema,
+  type SettleRequest,
   type SettleResponse,
   settleRequestSchema,
   type WorkResponse,
@@ -16,8 +18,7 @@ import { type Identity, requireScope } from '@grapevine/shared/identity/identity
 import { z } from 'zod';
 import type { LeaseWait, QueueService } from '../queue-driver/queue-service.ts';
 import { requireGroupAccess } from './queue-access.ts';
-import { type RequestBatchOptions, respondToEach } from './request-batch.ts';
-import { SharedWork } from './shared-work.ts';
+import { type BatchRoute, type Outcome, type RequestBatchOptions, type Run, respondToEach } from './request-batch.ts';
 
 /** The requests that workers send all the time, by the last part of their path: `POST /v1/queues/GROUP/ACTION`. */
 export const workerActions = ['lease', 'settle', 'work', 'extend'] as const;
@@ -34,6 +35,10 @@ export interface WorkerRequest {
 
 /** In a batch, each worker gets one job at most, because the jobs of all are in one response. */
 const singleWorkSchema = workRequestSchema.extend({ count: z.literal(1).default(1), waitMs: z.literal(0).default(0) });
+
+interface SingleWork extends SettleRequest {
+  readonly group: string;
+}
 
 /** Serves `workerActions`, for one worker or several. */
 export class WorkerActions
@@ -73,17 +78,31 @@ export class WorkerActions
   /** Does the work of several workers. BFFs combine their requests like publishes. */
   async workForEach(body: unknown, signal: AbortSignal): Promise<PublishBatchResponse> {
     const { works } = parseInput(workBatchSchema, body, 'request');
-    const shared = new SharedWork();
-    const responses = respondToEach(this.#batches, '/v1/queues/:group/work', works, async (identity, one) => {
-      requireScope(identity, 'queues:work');
-      const group = parseInput(groupNameSchema, one.group, 'group');
-      const request = parseInput(singleWorkSchema, one.request, 'request');
-      return { status: 200, body: await shared.add(identity, group, request) };
+    const route: BatchRoute<(typeof works)[number], SingleWork> = {
+      path: '/v1/queues/:group/work',
+      decode(identity, { group, request }) {
+        requireScope(identity, 'queues:work');
+        const name = parseInput(groupNameSchema, group, 'group');
+        return { group: name, settlements: parseInput(singleWorkSchema, request, 'request').settlements };
+      },
+      canJoin: (run, next) =>
+        run[0].group === next.group && settlementsIn(run) + next.settlements.length <= limits.leasedJobs,
+      serve: (identity, run) => this.#workForAll(identity, run, signal),
+    };
+    return { responses: await respondToEach(this.#batches, route, works) };
+  }
+
+  /** Settles the jobs of several workers, and leases one for each. */
+  async #workForAll(identity: Identity, run: Run<SingleWork>, signal: AbortSignal): Promise<Outcome[]> {
+    const settlements: SingleWork['settlements'] = [];
+    for (const work of run) settlements.push(...work.settlements);
+    const request = { settlements, count: run.length, waitMs: 0 };
+    const { results, jobs } = await this.#work({ identity, group: run[0].group, signal }, request);
+    let end = 0;
+    return run.map(({ settlements: { length } }, i) => {
+      end += length;
+      return { status: 200, body: { results: results.slice(end - length, end), jobs: jobs.slice(i, i + 1) } };
     });
-    shared.serve(({ identity, group, settlements, count }) =>
-      this.#work({ identity, group, signal }, { settlements, count, waitMs: 0 }),
-    );
-    return { responses: await responses };
   }
 
   async #work(
@@ -110,4 +129,8 @@ export class WorkerActions
     }
     return response;
   }
+}
+
+function settlementsIn(run: Run<SingleWork>): number {
+  return run.reduce((sum, { settlements }) => sum + settlements.length, 0);
 }
