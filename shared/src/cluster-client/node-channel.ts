@@ -11,7 +11,7 @@ import { HungNodeWatch } from './hung-node-watch.ts';
 import { JsonCall } from './json-call.ts';
 import { failureOf, NodeFailure } from './node-failure.ts';
 import { NodeHealth } from './node-health.ts';
-import { RequestCombiner, works } from './request-combiner.ts';
+import { type Combination, RequestCombiner, works } from './request-combiner.ts';
 
 /** Connections for short calls of each method to one node; further calls wait for a free one. With more connections, they would only wait inside the node. */
 const maxConnections = 64;
@@ -79,7 +79,7 @@ export class NodeChannel {
     this.#clock = clock;
     this.health = new NodeHealth(clock);
     this.host = new HostWatch(url);
-    this.works = new RequestCombiner((request) => this.#requestNow(request), clock, works);
+    this.works = this.#combiner(works);
     const connect = connector({ timeoutMs: connectTimeoutMs, tls });
     const forCalls = { connect, maxConnections, clock };
     this.#calls = { GET: new HttpClient(url, forCalls), POST: new HttpClient(url, forCalls) };
@@ -100,7 +100,7 @@ export class NodeChannel {
   publishes(group: string): RequestCombiner {
     let queue = this.#publishes.get(group);
     if (queue === undefined) {
-      queue = new RequestCombiner((request) => this.#requestNow(request), this.#clock);
+      queue = this.#combiner();
       this.#publishes.set(group, queue);
     }
     return queue;
@@ -169,11 +169,9 @@ export class NodeChannel {
     this.host.stop();
   }
 
-  /** A combiner has waited for the event loop already. */
-  #requestNow(request: ChannelRequest): Promise<ChannelResponse> {
-    const response = this.request(request);
-    this.#calls[request.method].dispatchNow();
-    return response;
+  #combiner(combination?: Combination): RequestCombiner {
+    const send = (request: ChannelRequest): Promise<ChannelResponse> => this.request(request);
+    return new RequestCombiner(send, this.#clock, combination, () => this.#calls.POST.dispatchNow());
   }
 
   /** Checks every `everyMs` whether the host has vanished, and then calls `listener`. The returned function stops the checks. */

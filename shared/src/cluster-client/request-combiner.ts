@@ -59,6 +59,7 @@ interface Waiting {
  */
 export class RequestCombiner {
   readonly #send: (request: ChannelRequest) => Promise<ChannelResponse>;
+  readonly #flush: (() => void) | undefined;
   readonly #clock: Clock;
   readonly #combination: Combination;
   #waiting: Waiting[] = [];
@@ -71,7 +72,14 @@ export class RequestCombiner {
   #immediate: NodeJS.Immediate | undefined;
   #knowsBatchesFromMs = 0;
 
-  constructor(send: (request: ChannelRequest) => Promise<ChannelResponse>, clock: Clock, combination = publishes) {
+  /** `flush` is called after sending requests that have waited for the event loop here, so that they need not wait for it again. */
+  constructor(
+    send: (request: ChannelRequest) => Promise<ChannelResponse>,
+    clock: Clock,
+    combination = publishes,
+    flush?: () => void,
+  ) {
+    this.#flush = flush;
     this.#send = send;
     this.#clock = clock;
     this.#combination = combination;
@@ -135,6 +143,7 @@ export class RequestCombiner {
       // The callers that have just got their responses may send their next requests in this turn of the event loop.
       if (this.#waiting.length > 0) this.#sendSoon();
     });
+    this.#flush?.();
     if (this.#waiting.length > 0) this.#sendSoon();
   }
 
