@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
-import { cpSync, existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { toHex } from '@grapevine/shared/log/bytes.ts';
@@ -70,6 +70,7 @@ const linesOf = (file) =>
 const preparations = {
   'a crash': () => {},
   'a crash and a renamed key': (folder) => renameSync(join(folder, 'origin.key'), join(folder, 'old key')),
+  'a crash, beside a file that cannot be read': (folder) => symlinkSync('loop', join(folder, 'loop')),
   'a crash and a rebuild': (folder) => rebuildFolder(folder, () => {}),
   'another crash during the start': async (folder) => (await openNodeStore(folder)).close(),
 };
@@ -102,6 +103,16 @@ test('without the key, its messages are set aside with their ids', async (t) => 
     linesOf(file).map((line) => [line.id, line.body, line.idempotencyKey]),
     [[id, 'the last text', 'once']],
   );
+});
+
+test('while the key may be in a file that cannot be read, the start fails and changes nothing', async (t) => {
+  const { folder } = await crashed(t);
+  rmSync(join(folder, 'origin.key'));
+  symlinkSync('origin.key', join(folder, 'origin.key'));
+  const store = await openNodeStore(folder);
+  await assert.rejects(signLastCommit(store.log, folder, pino({ enabled: false })), { code: 'DATA_DIR_UNUSABLE' });
+  assert.equal(readUnsigned(store.log.flushed).length, 2);
+  await store.close();
 });
 
 test('if an earlier release has continued the log, its messages are set aside', async (t) => {

@@ -6,9 +6,9 @@ import { makeFolder } from '@grapevine/shared/make-folder.ts';
 import type { Logger } from 'pino';
 import { LogTips } from './core/log-tips.ts';
 import { signSegment } from './core/sign-segment.ts';
-import { nodeHeadVerifier, signerFromKey } from './crypto/ed25519.ts';
+import { nodeHeadVerifier } from './crypto/ed25519.ts';
 import { fastTreeHash } from './crypto/fast-tree-hash.ts';
-import { readAllOriginKeys } from './data-folder/origin-key.ts';
+import { findSigner } from './data-folder/origin-key.ts';
 import { messageLine, setAsideFolder } from './forks/set-aside.ts';
 import { DataDamage, unlessDamaged } from './store/damage.ts';
 import { unusable } from './store/disk-trouble.ts';
@@ -41,7 +41,7 @@ async function complete(log: LogStore, dataDir: string, entries: readonly Entry[
     const about = { origin: first.origin, seq: first.seq, reason: obstacle, file };
     logger.error(
       about,
-      'the last commit before a crash cannot be signed; unless other nodes have it, its messages are only in this file',
+      'the last commit before a crash cannot be signed; unless other nodes have it, its messages are only in this file, and its settlements are lost',
     );
   }
 }
@@ -59,9 +59,7 @@ async function append(
       entry.seq < size && equalBytes(log.tree(origin).node(0, entry.seq), idOf(entry));
     return entries.every(isStored) ? undefined : `its log has ${size} entries now, without these`;
   }
-  const signer = readAllOriginKeys(dataDir)
-    .map((secret) => signerFromKey(secret))
-    .find((one) => one.origin === origin);
+  const signer = findSigner(dataDir, origin);
   if (signer === undefined) return 'the key of its origin is not in the data folder';
   const tips = new LogTips(fastTreeHash, nodeHeadVerifier, log, { allows: () => true });
   await log.commit([signSegment(entries, signer, tips)]);

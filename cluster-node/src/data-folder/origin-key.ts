@@ -6,15 +6,15 @@ import {
   readFileSync,
   renameSync,
   rmSync,
-  type Stats,
   statSync,
   writeSync,
 } from 'node:fs';
 import { join } from 'node:path';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { fromHex, toHex } from '@grapevine/shared/log/bytes.ts';
+import type { HeadSigner } from '@grapevine/shared/log/head.ts';
 import { makeFolder } from '@grapevine/shared/make-folder.ts';
-import { generateOriginKey } from '../crypto/ed25519.ts';
+import { generateOriginKey, signerFromKey } from '../crypto/ed25519.ts';
 import { unusable } from '../store/disk-trouble.ts';
 import { readIfPresent } from '../store/durable-file.ts';
 
@@ -52,22 +52,30 @@ export function retireOriginKey(dataDir: string, origin: string): void {
   }
 }
 
-/** The secrets in all files of the data folder: the current one, retired ones, and those that an operator has renamed. Throws `DATA_DIR_UNUSABLE`. */
-export function readAllOriginKeys(dataDir: string): Uint8Array[] {
-  try {
-    return readdirSync(dataDir)
-      .map((name) => join(dataDir, name))
-      .filter((path) => hasKeySize(statSync(path, { throwIfNoEntry: false })))
-      .map((path) => readFileSync(path, 'utf8'))
-      .filter((content) => contentPattern.test(content))
-      .map((content) => fromHex(content.trimEnd()));
-  } catch (error) {
-    throw unusable(`read the keys in ${dataDir}`, error);
+/**
+ * Returns the signer of an origin if its key is in any file of the data folder: the current one, a retired one, or one that an operator has renamed.
+ * Throws `DATA_DIR_UNUSABLE` if it could only be in a file that cannot be read.
+ */
+export function findSigner(dataDir: string, origin: string): HeadSigner | undefined {
+  let failure: Error | undefined;
+  for (const name of readdirSync(dataDir)) {
+    const path = join(dataDir, name);
+    try {
+      const signer = signerIn(path);
+      if (signer?.origin === origin) return signer;
+    } catch (error) {
+      failure ??= unusable(`search ${path} for the key of the origin ${origin}`, error);
+    }
   }
+  if (failure !== undefined) throw failure;
+  return undefined;
 }
 
-function hasKeySize(file: Stats | undefined): boolean {
-  return file?.isFile() === true && file.size === contentBytes;
+function signerIn(path: string): HeadSigner | undefined {
+  const file = statSync(path, { throwIfNoEntry: false });
+  if (file?.isFile() !== true || file.size !== contentBytes) return undefined;
+  const content = readFileSync(path, 'utf8');
+  return contentPattern.test(content) ? signerFromKey(fromHex(content.trimEnd())) : undefined;
 }
 
 /** Number of retired keys in this data folder. Throws `DATA_DIR_UNUSABLE`. */

@@ -92,7 +92,7 @@ export class WorkerActions
     return { responses: await respondToEach(this.#batches, route, works) };
   }
 
-  /** Settles the jobs of several workers, and leases one for each. */
+  /** Settles the jobs of several workers, and leases one for each, as far as these fit into one response. The others ask again. */
   async #workForAll(identity: Identity, run: Run<SingleWork>, signal: AbortSignal): Promise<Outcome[]> {
     const settlements: SingleWork['settlements'] = [];
     for (const work of run) settlements.push(...work.settlements);
