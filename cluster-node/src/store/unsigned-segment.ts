@@ -11,7 +11,7 @@ import { metaKey } from './keys.ts';
 /** The database has a value there only between a crash and the end of the next start. */
 export const unsignedPlace: Place = { table: 'meta', key: metaKey('unsigned') };
 
-/** The journal gets these bytes twice. For more, that takes longer than the overlap saves. */
+/** The journal gets these bytes twice, so this is only for small commits, whose time is mostly fixed costs. */
 const maxBytes = 8 * 1024;
 
 /** `unsigned` is what `beginSegment` returned. Returns undefined if it is too large. */
