@@ -3,7 +3,7 @@ import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { Random } from '@grapevine/shared/random.ts';
 import type { LogStore } from '../store/log-store.ts';
 
-/** The part of the log that the core reads. It writes only through `commit` effects. */
+/** The part of the log that the core reads. It writes through `commit` effects, which `WriteAhead` may announce. */
 export type LogReader = Pick<LogStore, 'heads' | 'segmentsFrom' | 'tree' | 'closedLogs'>;
 
 /** Learns of the only segment of a commit before it is signed. It is a hint for the disk: the effect follows in the same step. */
