@@ -13,9 +13,12 @@ import type { KeyValueReader } from './store/key-value.ts';
 import { LmdbKeyValue, requireDatabase } from './store/lmdb-key-value.ts';
 import { checkSchema } from './store/schema.ts';
 import { originsIn } from './store/stored-log.ts';
+import { readUnsigned } from './store/unsigned-segment.ts';
 
 export interface FsckReport {
   readonly origins: readonly OriginReport[];
+  /** Entries of the last commit before a crash that the next start adds to their log. `origins` does not include them. */
+  readonly unsigned: number;
   /** Descriptions of the problems; empty if the data is sound. Limited to about a hundred. */
   readonly problems: readonly string[];
 }
@@ -29,6 +32,7 @@ export interface FsckReport {
 export async function fsck(dataDir: string, archive?: Archive): Promise<FsckReport> {
   const problems = new Problems();
   const origins: OriginReport[] = [];
+  let unsigned = 0;
   let database: LmdbKeyValue | undefined;
   let lock: { release(): void } | undefined;
   await problems.attempt('Data folder', () => {
@@ -39,11 +43,12 @@ export async function fsck(dataDir: string, archive?: Archive): Promise<FsckRepo
     const data = readJournaled(database, dataDir);
     checkSchema(data);
     origins.push(...checkData(data, { hash: fastTreeHash, verifier: nodeHeadVerifier }, problems));
+    unsigned = problems.attempt('Last commit', () => readUnsigned(data).length) ?? 0;
     return archive && checkArchive(data, archive, fastTreeHash, problems);
   });
   await database?.close();
   lock?.release();
-  return { origins, problems: problems.list() };
+  return { origins, unsigned, problems: problems.list() };
 }
 
 /** Checks the logs and views of a store. */

@@ -15,6 +15,7 @@ import { rebuildFolder } from './fsck/rebuild-folder.ts';
 import { fsck } from './fsck.ts';
 import { openNodeStore } from './node-store.ts';
 import { signLastCommit } from './sign-last-commit.ts';
+import { blockBytes, journalNames } from './store/journal-format.ts';
 import { readUnsigned, unsignedPlace } from './store/unsigned-segment.ts';
 
 const earlier = [{ body: 'earlier' }];
@@ -23,8 +24,8 @@ const last = [
   { topic: queuesTopic, body: Uint8Array.of(1, 2) },
 ];
 
-/** Returns a data folder as a crash leaves it after two acknowledged commits, and the segment of the second. */
-async function crashed(t) {
+/** Returns a data folder as a crash leaves it after these commits, and their segments. */
+async function crashed(t, commits = [earlier, last]) {
   const root = await temporaryFolder();
   t.after(() => root[Symbol.asyncDispose]());
   const [running, folder] = [join(root.path, 'running'), join(root.path, 'crashed')];
@@ -35,7 +36,7 @@ async function crashed(t) {
   t.mock.timers.enable({ apis: ['setTimeout'] });
   const tips = tipsOver();
   const segments = [];
-  for (const messages of [earlier, last]) {
+  for (const messages of commits) {
     const { entries } = origin.segment(messages);
     const checked = signSegment(entries, origin.signer, tips, (unsigned) => store.log.writeAhead(unsigned));
     await store.log.commit([checked]);
@@ -61,6 +62,8 @@ async function start(folder, origin, before = async (_log) => {}) {
   return { segments, errors };
 }
 
+const damage = (log) => log.maintain((batch) => batch.put('meta', unsignedPlace.key, Uint8Array.of(1)));
+
 const linesOf = (file) =>
   readFileSync(file, 'utf8')
     .split('\n')
@@ -82,6 +85,30 @@ for (const [name, prepare] of Object.entries(preparations)) {
     assert.equal(existsSync(join(folder, 'set-aside')), false);
   });
 }
+
+test('if the power fails while the next commit is written, whichever of its sectors is missing', async (t) => {
+  const next = [{ topic: queuesTopic, body: 'not acknowledged' }];
+  const { folder: whole, origin, segments } = await crashed(t, [earlier, last, next]);
+  const journal = readFileSync(join(whole, journalNames[0]));
+  const end = journal.lastIndexOf('not acknowledged');
+  const sectorBytes = 512;
+  for (let at = end - (end % blockBytes); at < end; at += sectorBytes) {
+    const folder = `${whole}-${at}`;
+    cpSync(whole, folder, { recursive: true });
+    writeFileSync(join(folder, journalNames[0]), Buffer.from(journal).fill(0, at, at + sectorBytes));
+    assert.deepEqual(await start(folder, origin), { segments: segments.slice(0, 2), errors: [] }, `byte ${at}`);
+  }
+});
+
+test('fsck counts the unsigned entries, and reports if they are damaged', async (t) => {
+  const { folder } = await crashed(t);
+  const { origins, unsigned, problems } = await fsck(folder);
+  assert.deepEqual([origins[0]?.size, unsigned, problems], [1, 2, []]);
+  const store = await openNodeStore(folder);
+  await damage(store.log);
+  await store.close();
+  assert.match((await fsck(folder)).problems.join(), /^Last commit: Unsigned segment/);
+});
 
 test('a commit that is in the log already is not repeated', async (t) => {
   const { folder, origin, segments } = await crashed(t);
@@ -128,7 +155,6 @@ test('if an earlier release has continued the log, its messages are set aside', 
 
 test('an unsigned segment that is damaged does not prevent the start', async (t) => {
   const { folder, origin, segments } = await crashed(t);
-  const damage = (log) => log.maintain((batch) => batch.put('meta', unsignedPlace.key, Uint8Array.of(1)));
   const started = await start(folder, origin, damage);
   assert.deepEqual(started.segments, segments.slice(0, 1));
   assert.match(started.errors[0].msg, /damaged/);

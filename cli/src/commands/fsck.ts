@@ -19,6 +19,7 @@ import { printable } from '../terminal/printable.ts';
 
 const reportSchema = z.object({
   origins: z.array(z.object({ origin: z.string(), size: z.int(), root: z.string(), segments: z.int() })),
+  unsigned: z.int(),
   problems: z.array(z.string()),
 });
 type Report = z.infer<typeof reportSchema>;
@@ -124,7 +125,7 @@ async function check(context: Context, folder: string, flags: readonly string[])
   if (isRebuild && context.stderr.columns !== undefined) context.stderr.write('\n');
   if (report !== undefined) return report;
   const words = errors.trim().split('\n').at(-1) ?? '';
-  return { origins: [], problems: [`The check failed with ${ending}${words === '' ? '' : `: ${words}`}`] };
+  return { origins: [], unsigned: 0, problems: [`The check failed with ${ending}${words === '' ? '' : `: ${words}`}`] };
 }
 
 /**
@@ -164,7 +165,7 @@ function rebuildProgress(folder: string, { stderr }: Context): (rebuilt: number,
   };
 }
 
-function describe(folder: string, { origins, problems }: Report, { stdout }: Context): string {
+function describe(folder: string, { origins, unsigned, problems }: Report, { stdout }: Context): string {
   const { green, red } = painter(stdout);
   const entries = origins.reduce((sum, { size }) => sum + size, 0);
   const verdict = problems.length === 0 ? green('sound') : red('not sound');
@@ -174,6 +175,7 @@ function describe(folder: string, { origins, problems }: Report, { stdout }: Con
   for (const { origin, size, root, segments } of origins) {
     lines.push(`  origin ${origin}  entries ${size}  segments ${segments}  root ${root}`);
   }
+  if (unsigned > 0) lines.push(`  last commit before a crash  entries ${unsigned}  signed at the next start`);
   for (const problem of problems) lines.push(`  ${red('✘')} ${printable(problem)}`);
   return `${lines.join('\n')}\n`;
 }

@@ -6,7 +6,10 @@ import { after, describe, test } from 'node:test';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { toHex } from '@grapevine/shared/log/bytes.ts';
 import { SeededRandom } from '@grapevine/shared/random.ts';
+import { decodeChanges } from './changes.ts';
+import { readJournal } from './journal.ts';
 import { journalNames } from './journal-format.ts';
+import { readPosition } from './journal-position.ts';
 import { JournaledKeyValue, readJournaled } from './journaled-key-value.ts';
 import type { Change, KeyValueReader } from './key-value.ts';
 import { everything } from './keys.ts';
@@ -341,6 +344,18 @@ describe('an intent', () => {
       assert.deepEqual([...found].sort(), wanted, `after a crash in step ${step}`);
     }
     assert.ok(intents > 5);
+  });
+
+  test('does not overtake an earlier write, without which a crash would then leave it', async () => {
+    const [folder, database] = [newFolder(), new MemoryKeyValue()];
+    const store = await open(database, folder);
+    const position = readPosition(database);
+    const earlier = store.write([put(1, 1)]);
+    const intent = intentOf(2);
+    store.writeAhead(intent);
+    await Promise.all([earlier, store.write([put(2, 2)], intent)]);
+    const firstKeys = readJournal(folder, position).map(({ payload }) => decodeChanges(payload)[0].key[0]);
+    assert.deepEqual(firstKeys, [1, 2]);
   });
 
   test('is not written while the store has failed, and neither are its changes', async () => {
