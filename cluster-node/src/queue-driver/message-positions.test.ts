@@ -3,6 +3,7 @@ import { describe, it } from 'node:test';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/origin-log.ts';
 import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
 import type { Position } from '../queues/message.ts';
+import { seqKey } from '../store/keys.ts';
 import { MemoryLogStore } from '../views/memory-log-store.ts';
 import { MessagePositions } from './message-positions.ts';
 import { RecentMessages } from './recent-messages.ts';
@@ -100,6 +101,32 @@ describe('the messages of a group', () => {
     assert.equal(messages.find(['jobs'], { origin: a.id, seq: 1 }), undefined);
     assert.equal(messages.find(['jobs'], { origin: a.id, seq: 5 }), undefined);
     assert.equal(messages.find(['jobs'], { origin: a.id, seq: 99 }), undefined);
+  });
+
+  it('are marked and reported if their segment cannot be read', async () => {
+    const { log } = await MemoryLogStore.open(fastTreeHash);
+    const origin = new OriginLog('f');
+    await log.commit([origin.segment([jobs]), origin.segment([jobs])]);
+    await log.maintain((batch) => batch.delete('segments', seqKey(origin.id, 0)));
+    const reported = new Set();
+    const reader = new MessagePositions(
+      log.flushed,
+      (...at) => log.views.readable(...at)?.entry,
+      new RecentMessages(() => false),
+      ({ place }) => reported.add(place.seq),
+    );
+    const { positions } = reader.read(['jobs'], new Map(), 100, ({ seq }) => seq);
+    const found = positions.map((position) => reader.find(['jobs'], position));
+    assert.deepEqual(
+      [...positions, ...found].map(({ from, isDamaged = false }) => [from, isDamaged]),
+      [
+        [0, true],
+        [1, false],
+        [0, true],
+        [1, false],
+      ],
+    );
+    assert.deepEqual([...reported], [0]);
   });
 
   it('are the same from memory as from the disk', async () => {

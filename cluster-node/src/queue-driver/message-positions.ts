@@ -10,7 +10,7 @@ import { nextRunMs, type Repetition } from '@grapevine/shared/contracts/repetiti
 import { hlcMs, packHlc } from '@grapevine/shared/log/hlc.ts';
 import type { MessageReader, Position } from '../queues/message.ts';
 import type { Place } from '../queues/records.ts';
-import { unlessDamaged } from '../store/damage.ts';
+import { DataDamage } from '../store/damage.ts';
 import { readHeads } from '../store/head-record.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import { postingKey } from '../store/keys.ts';
@@ -45,8 +45,15 @@ export class MessagePositions implements MessageReader {
   readonly #reader: KeyValueReader;
   readonly #entry: EntryReader;
   readonly #recent: RecentMessages;
+  readonly #onDamage: (damage: DataDamage) => void;
 
-  constructor(reader: KeyValueReader, entry: EntryReader, recent: RecentMessages) {
+  constructor(
+    reader: KeyValueReader,
+    entry: EntryReader,
+    recent: RecentMessages,
+    onDamage: (damage: DataDamage) => void,
+  ) {
+    this.#onDamage = onDamage;
     this.#reader = reader;
     this.#entry = entry;
     this.#recent = recent;
@@ -91,7 +98,8 @@ export class MessagePositions implements MessageReader {
   }
 
   find(topics: readonly string[], { origin, seq }: Place): Position | undefined {
-    const segment = segmentAt(this.#reader, origin, seq);
+    const segment = this.#orDamaged(() => segmentAt(this.#reader, origin, seq));
+    if (segment === 'damaged') return damagedAt({ origin, seq, hlc: 0n }, seq);
     if (segment === undefined) return undefined;
     const { firstSeq } = segment;
     const firstHlc = segmentFirstHlc(segment);
@@ -116,7 +124,7 @@ export class MessagePositions implements MessageReader {
         this.#recent.take(topics, entry);
         continue;
       }
-      const position = this.#describe(entry, entry, next.get(origin) ?? this.#afterPrevious(topics, entry));
+      const position = this.#describe(entry, next.get(origin) ?? this.#afterPrevious(topics, entry));
       next.set(origin, seq + 1);
       positions.push(position);
       // It may have to wait for long.
@@ -128,20 +136,30 @@ export class MessagePositions implements MessageReader {
   /** `from` is undefined if the message before in the same log is not known. */
   #positionOf(topics: readonly string[], message: PostedMessage, from: number | undefined): Position | undefined {
     const { origin, seq, firstSeq } = message;
-    // A damaged message is delivered later: its repair takes less time than most backlogs.
-    const entry = unlessDamaged(() => this.#entry(origin, firstSeq, seq) ?? 'erased');
-    if (entry === 'erased') return undefined;
-    return this.#describe(message, entry, from ?? this.#afterPrevious(topics, message));
+    const entry = this.#orDamaged(() => this.#entry(origin, firstSeq, seq));
+    if (entry === undefined) return undefined;
+    const first = from ?? this.#afterPrevious(topics, message);
+    return entry === 'damaged' ? damagedAt(message, first) : this.#describe(entry, first);
   }
 
-  /** `entry` is undefined if it is damaged. */
-  #describe({ origin, seq, hlc }: TopicPlace, entry: LocalEntry | undefined, from: number): Position {
-    if (entry === undefined || Object.keys(entry.headers).length === 0) {
+  #orDamaged<Found>(read: () => Found): Found | 'damaged' {
+    try {
+      return read();
+    } catch (error) {
+      if (!(error instanceof DataDamage)) throw error;
+      this.#onDamage(error);
+      return 'damaged';
+    }
+  }
+
+  #describe(entry: LocalEntry, from: number): Position {
+    const { origin, seq, hlc, headers } = entry;
+    if (Object.keys(headers).length === 0) {
       return {
         origin,
         seq,
         hlc,
-        key: entry?.key,
+        key: entry.key,
         priority: 1,
         deliverAtMs: 0,
         repetition: undefined,
@@ -149,7 +167,6 @@ export class MessagePositions implements MessageReader {
         from,
       };
     }
-    const { headers } = entry;
     const { priority, deliverAtMs: fromMs } = deliveryOf(headers, hlcMs(hlc));
     const repetition = repetitionOf(headers);
     const firstMs = repetition && this.nextRunMs(repetition, Math.max(fromMs, hlcMs(hlc)));
@@ -200,4 +217,8 @@ export class MessagePositions implements MessageReader {
     }
     return first;
   }
+}
+
+function damagedAt({ origin, seq, hlc }: TopicPlace, from: number): Position {
+  return { origin, seq, hlc, key: undefined, priority: 1, deliverAtMs: 0, from, isDamaged: true };
 }

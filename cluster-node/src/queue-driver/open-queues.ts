@@ -66,7 +66,7 @@ export function openQueues({ settings, node, store, ...parts }: OpenQueuesParts)
     node: queueNode,
     store: store.log.flushed,
     views,
-    reader: new MessagePositions(store.log.flushed, store.readEntry, recent),
+    reader: new MessagePositions(store.log.flushed, store.readEntry, recent, queueNode.suspect),
     recent,
     askVoter: async (voter, request, timeoutMs) => {
       const address = { name: voter.name, http: httpUrl(voter) };

@@ -49,9 +49,6 @@ const retryMs = 100;
 /** How long a response waits until enough voters have its records. BFFs wait for 10 s. */
 const confirmationMs = 8_000;
 
-/** When a damaged message is delivered once more. Repairs take less. */
-const delayMs = 5_000;
-
 type Refused = Extract<QueueResponse, { type: 'refused' }>;
 
 /** Serves the requests of workers at this node. */
@@ -239,7 +236,7 @@ export class WorkerRequests implements QueueService {
       stored === undefined ||
       (stored !== 'damaged' && runMs !== undefined && isReplaced(this.#parts, group, stored.entry));
     if (isGone || stored === 'damaged') {
-      const outcome: Outcome = isGone ? { kind: 'gone' } : { kind: 'retry', reason: 'damaged', delayMs };
+      const outcome: Outcome = { kind: isGone ? 'gone' : 'unreadable' };
       void this.#parts.driver.request({ type: 'settle', group, settlements: [{ receipt: delivery, outcome }] });
       return undefined;
     }

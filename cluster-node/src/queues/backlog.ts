@@ -73,6 +73,17 @@ export class Backlog {
     return position && messageAt(position, laneOf(position, this.#lanes));
   }
 
+  /** Reads a damaged message again. Returns it if it still is, else the one that replaces it, or undefined if it was erased. */
+  reread(damaged: Message): Message | undefined {
+    const position = this.#reader.find(this.#state.rules.topics, damaged.position);
+    if (position === undefined) return undefined;
+    if (position.isDamaged === true) return damaged;
+    this.remove(damaged);
+    const repaired = messageAt(position, laneOf(position, this.#lanes));
+    this.#add(repaired);
+    return repaired;
+  }
+
   /** There are new messages on the disk. */
   grew(): void {
     for (const lane of this.#lanes) lane.isAtEnd = false;

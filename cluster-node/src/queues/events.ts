@@ -23,6 +23,8 @@ export type Outcome =
   | { readonly kind: 'reject'; readonly reason: string }
   /** The worker has not started. Another one gets the message immediately, and this attempt does not count. */
   | { readonly kind: 'release' }
+  /** The owner could not read the message, which is damaged or in an archive that does not respond. This attempt does not count either. */
+  | { readonly kind: 'unreadable' }
   /** The message does not exist any more, or is not repeated any more. */
   | { readonly kind: 'gone' };
 

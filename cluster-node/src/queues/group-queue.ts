@@ -66,6 +66,8 @@ interface Want {
 const maxWants = 1_000;
 /** Time after which records are written once more if the disk refused them, in milliseconds. */
 const rewriteMs = 1_000;
+/** Time after which a message that could not be read is tried again, in milliseconds. Repairs take less. */
+const rereadMs = 5_000;
 /**
  * Runs of a repeated message that were missed for longer are skipped, except the first. Long enough for a failed worker and the restart of a
  * machine; short enough that a job each second has at most 300 runs to make up for.
@@ -174,7 +176,8 @@ export class GroupQueue {
       const message = this.#held(receipt, now);
       if (message === undefined) return this.#recent.has(receipt, receipt.token) ? 'settled' : 'late';
       this.#leases.end(message);
-      if (outcome.kind === 'release') {
+      if (outcome.kind === 'release' || outcome.kind === 'unreadable') {
+        if (outcome.kind === 'unreadable') message.retryMs = now.monotonicMs + rereadMs;
         this.#inFlight--;
         this.#schedule.add(message, now);
         return 'settled';
@@ -226,7 +229,7 @@ export class GroupQueue {
     const gone: Message[] = [];
     for (const place of places) {
       const message = this.#ports.state.isSettled(place) ? undefined : this.#backlog.find(place);
-      if (message?.state !== 'waiting') continue;
+      if (message?.state !== 'waiting' || message.position.isDamaged === true) continue;
       const attempts = this.#ports.state.failure(place)?.attempts ?? 0;
       this.#backlog.adopt(message);
       this.#withhold(message);
@@ -262,12 +265,7 @@ export class GroupQueue {
   /** Reads messages if there is room for more. */
   load(now: Now): void {
     const loaded = this.#backlog.load(now.wallMs);
-    if (loaded.length === 0) return;
-    const foreign = loaded.filter((message) => this.#isForeign(message));
-    for (const message of loaded) if (!this.#isForeign(message)) this.#receive(message, now);
-    this.#drop(foreign, now);
-    const isReplaced = ({ state, position }: Message): boolean => state === 'waiting' && this.#ports.isGone(position);
-    this.#drop(this.#backlog.repeatedWithKeysOf(loaded).filter(isReplaced), now);
+    if (loaded.length > 0) this.#admit(loaded, now);
   }
 
   /** Returns why a message is not delivered now, or undefined if it is settled or does not belong to the group. */
@@ -316,10 +314,31 @@ export class GroupQueue {
     this.#ports.emit({ type: 'refused', ticket, why: 'store-failed', owner: undefined });
   }
 
-  /** Schedules a message that was just read, with what is written down about it. */
+  /** Schedules messages that were just read, and settles those that no worker will get. */
+  #admit(loaded: readonly Message[], now: Now): void {
+    const foreign = loaded.filter((message) => this.#isForeign(message));
+    for (const message of loaded) if (!this.#isForeign(message)) this.#receive(message, now);
+    this.#drop(foreign, now);
+    const isReplaced = ({ state, position }: Message): boolean => state === 'waiting' && this.#ports.isGone(position);
+    this.#drop(this.#backlog.repeatedWithKeysOf(loaded).filter(isReplaced), now);
+  }
+
+  /** A damaged message is never delivered as it is, because its time, key and group are not known. */
+  #reread(damaged: Message, now: Now): void {
+    const message = this.#backlog.reread(damaged);
+    if (message === undefined) this.#drop([damaged], now);
+    else this.#admit([message], now);
+  }
+
+  /** Schedules a message with what is written down about it. */
   #receive(message: Message, now: Now): void {
     const { state } = this.#ports;
     const { position } = message;
+    if (position.isDamaged === true) {
+      message.retryMs = now.monotonicMs + rereadMs;
+      this.#schedule.add(message, now);
+      return;
+    }
     const failure = state.failure(position);
     if (failure !== undefined) failedBefore(message, failure, now);
     const { startedMs, unknown, untilMs } = this.#inherited;
@@ -343,6 +362,7 @@ export class GroupQueue {
         if (message === undefined) break;
         // A settlement of the previous owner can arrive late.
         if (this.#ports.state.isSettled(message.position)) this.#remove(message, now);
+        else if (message.position.isDamaged === true) this.#reread(message, now);
         else deliveries.push(this.#lease(message, now));
       }
       if (deliveries.length === 0) return;
@@ -393,6 +413,8 @@ export class GroupQueue {
     if (isReplaced || token.epoch >= epoch || attempt !== failures + 1) return undefined;
     const message = loaded ?? this.#backlog.find(receipt);
     if (message?.state !== 'waiting' || message.lease !== undefined) return undefined;
+    // It may be repeated, and would then be settled for good.
+    if (message.position.isDamaged === true) return undefined;
     const runMs = state.failure(receipt)?.runMs ?? message.runMs;
     if (message.position.repetition !== undefined && receipt.runMs !== runMs) return undefined;
     message.runMs = runMs;

@@ -22,6 +22,8 @@ export interface Position extends Place {
    * between, which do not concern the group, so that settled messages form few ranges.
    */
   readonly from: number;
+  /** The message cannot be read until it is repaired, so only its place is known. */
+  readonly isDamaged?: boolean;
 }
 
 /**
@@ -46,7 +48,7 @@ export interface MessageReader {
   nextRunMs(repetition: Repetition, afterMs: number): number;
   /** For each log, the number of first entries that were written before a wall-clock time. */
   before(wallMs: number): Vector;
-  /** Returns the message at a position, if there is one of these topics. */
+  /** Returns the message at a position, if there is one of these topics. A damaged one may be of any topic. */
   find(topics: readonly string[], place: Place): Position | undefined;
 }
 

@@ -23,6 +23,8 @@ export type SimEntry =
 
 /** The logs on a node's disk, without segments and signatures: the queues rely only on their order and sizes. */
 export class QueueDisk implements MessageReader {
+  /** The ids of the messages that cannot be read. */
+  readonly damaged = new Set<number>();
   readonly #logs: Map<string, SimEntry[]>;
 
   constructor(logs: ReadonlyMap<string, readonly SimEntry[]> = new Map()) {
@@ -113,6 +115,8 @@ export class QueueDisk implements MessageReader {
     let from = seq;
     while (from > 0 && !isOurs(log[from - 1])) from--;
     const { hlc, key, priority, deliverAtMs, repetition, onlyGroup } = entry;
+    if (this.damaged.has(entry.id))
+      return { origin, seq, hlc, key: undefined, priority: 1, deliverAtMs: 0, from, isDamaged: true };
     return { origin, seq, hlc, key, priority, deliverAtMs, repetition, onlyGroup, from };
   }
 }

@@ -1,0 +1,64 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { SingleNode } from './queues.fixture.ts';
+
+/** A node with messages, of which the first is damaged. */
+function nodeWith(...messages) {
+  const node = new SingleNode();
+  node.define({ maxAttempts: 1 });
+  const first = node.disk.size('a');
+  node.publish(...messages);
+  node.disk.damaged.add(0);
+  /** Returns the index and the attempt of each delivery. */
+  const lease = () => node.lease(10).map(({ seq, attempt }) => [seq - first, attempt]);
+  return { node, lease, place: { origin: 'a', seq: first } };
+}
+
+describe('a damaged message', () => {
+  it('waits for its repair without delaying others or using up its attempts', () => {
+    const { node, lease } = nodeWith({}, {});
+    assert.equal(node.settle(node.lease(10)[0]), 'settled');
+    for (let i = 0; i < 10; i++) {
+      node.wait(5_000);
+      assert.deepEqual(lease(), []);
+    }
+    node.disk.damaged.clear();
+    node.wait(5_000);
+    assert.deepEqual([lease(), node.deadLetters], [[[0, 1]], []]);
+  });
+
+  it('still waits for its time after the repair', () => {
+    const { node, lease } = nodeWith({ deliverAtMs: new SingleNode().now.wallMs + 60_000 });
+    assert.deepEqual(lease(), []);
+    node.disk.damaged.clear();
+    node.wait(59_000);
+    assert.deepEqual(lease(), []);
+    node.wait(1_000);
+    assert.deepEqual(lease(), [[0, 1]]);
+  });
+
+  it('is settled if it turns out to be erased', () => {
+    const { node, lease, place } = nodeWith({});
+    assert.deepEqual(lease(), []);
+    node.disk.find = () => undefined;
+    node.wait(5_000);
+    assert.deepEqual([lease(), node.queues.state('jobs').isSettled(place)], [[], true]);
+  });
+
+  it('is neither settled with a receipt of the previous owner, nor expired', () => {
+    const { node, place } = nodeWith({ repetition: { cron: '0 8 * * *', timezone: 'UTC' } });
+    assert.equal(node.settle({ ...place, token: { epoch: 0, counter: 1 }, attempt: 1 }), 'late');
+    assert.equal(node.request({ type: 'expire', ticket: node.nextTicket(), group: 'jobs', places: [place] }).count, 0);
+    assert.equal(node.queues.state('jobs').isSettled(place), false);
+  });
+});
+
+it('a message that cannot be read for its worker comes again later, as the same attempt', () => {
+  const { node, lease } = nodeWith({});
+  node.disk.damaged.clear();
+  assert.equal(node.settle(node.lease()[0], { kind: 'unreadable' }), 'settled');
+  node.wait(4_999);
+  assert.deepEqual(lease(), []);
+  node.wait(1);
+  assert.deepEqual([lease(), node.deadLetters], [[[0, 1]], []]);
+});

@@ -1,0 +1,37 @@
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import process from 'node:process';
+import { test } from 'node:test';
+import { scopes } from '@grapevine/shared/identity/scopes.ts';
+import { pauseProcess } from '../../fixtures/pause-process.ts';
+import { until } from '../../fixtures/until.ts';
+import { flipBitIn } from '../damage/stored-text.ts';
+import { startQueueNodes } from './queue-nodes.ts';
+
+const caller = { identity: { subject: 'worker', scopes } };
+
+test('damaged jobs wait for their repair, and keep their time, group, key and attempts', async () => {
+  await using resources = new AsyncDisposableStack();
+  const environment = { GRAPEVINE_NODE__QUEUES__VOTERS: '["node-1"]' };
+  const { dataDir, nodes, client } = await startQueueNodes(resources, { environment }, [1, 2]);
+  const { queues } = client;
+  const publish = (...messages) =>
+    client.publish(caller, { messages: messages.map((message) => ({ topic: 'jobs', ...message })), acks: 2 });
+  const lease = async (waitMs) => (await queues.lease(caller, 'jobs', { count: 10, waitMs })).jobs;
+  const describe = (jobs) => jobs.map(({ message, attempt }) => [message.body, message.key, attempt]);
+  await publish(
+    { body: 'damaged: next week', headers: { 'grapevine-delay-ms': '604800000' } },
+    { body: 'damaged: for others', headers: { 'grapevine-group': 'others' } },
+    { body: 'damaged: now', key: 'ada' },
+  );
+  await publish({ body: 'sound' });
+  await pauseProcess(nodes[1].pid);
+  resources.defer(() => void process.kill(nodes[1].pid, 'SIGCONT'));
+  await flipBitIn(join(dataDir, 'node-1'), 'damaged: ');
+
+  assert.deepEqual(describe(await until('a job comes', () => lease(20_000))), [['sound', null, 1]]);
+  assert.equal((await queues.inspect(caller, 'jobs', { limit: 10 })).depth, 4);
+  process.kill(nodes[1].pid, 'SIGCONT');
+  const repaired = await until('the repaired job comes', async () => describe(await lease(20_000)).at(0));
+  assert.deepEqual([repaired, ...describe(await lease(0))], [['damaged: now', 'ada', 1]]);
+});
