@@ -49,7 +49,18 @@ function openOwnership(isUsed = true) {
     return nowMs - startedMs;
   };
   if (isUsed) takeOver();
-  return { ownership, takeOver, nextClaim, win, now: () => nowMs };
+  /** Time passes, in which the other voters report what `sizesAt` says they have of one log. Returns whether this node claims the slot. */
+  const claimsWithin = (forMs, sizesAt) => {
+    for (const untilMs = nowMs + forMs; nowMs < untilMs; ) {
+      for (const [i, size] of sizesAt(nowMs).entries()) {
+        const response = { requestId: 0, agreed: [], vector: new Map([['b', size]]), isRecovering: false };
+        ownership.respond(voters[i + 1], response, nowMs);
+      }
+      if (advance().some(({ type }) => type === 'claim')) return true;
+    }
+    return false;
+  };
+  return { ownership, applied, takeOver, nextClaim, win, claimsWithin, now: () => nowMs };
 }
 
 test('a node that claims a slot in vain does so ever more rarely, until it has owned the slot', () => {
@@ -90,4 +101,33 @@ test('an owner does not outbid the node that it has just released a slot to, unl
     return claimsAtOnce ? 0 : nextClaim() - releasedMs;
   });
   assert.deepEqual(waits, [voteMs, 0]);
+});
+
+test('a voter that is far behind leaves a slot to its owner, also until it has what was written while it caught up', () => {
+  const { applied, claimsWithin, now } = openOwnership();
+  const growing = (atMs) => [1_000 + atMs, 1_000 + atMs];
+  assert.equal(claimsWithin(60_000, growing), false);
+  applied.set('b', 1_000);
+  assert.equal(claimsWithin(10_000, growing), false);
+  applied.set('b', 1_000 + now());
+  assert.equal(claimsWithin(voteMs, growing), true);
+});
+
+test('a voter claims a slot once it has what a majority has, or what is left of it', () => {
+  const ahead = openOwnership();
+  ahead.applied.set('b', 5);
+  assert.equal(
+    ahead.claimsWithin(1, () => [5, 1_000]),
+    true,
+  );
+  const shrunk = openOwnership();
+  shrunk.applied.set('b', 5);
+  assert.equal(
+    shrunk.claimsWithin(10_000, () => [9, 9]),
+    false,
+  );
+  assert.equal(
+    shrunk.claimsWithin(voteMs, () => [5, 9]),
+    true,
+  );
 });

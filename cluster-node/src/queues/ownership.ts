@@ -5,6 +5,7 @@ import { clockTolerance } from './clock-tolerance.ts';
 import { type Claim, compareClaims } from './records.ts';
 import { preferredSlots } from './slots.ts';
 import { majorityOf, noteVector, type VoteRequest, type VoteResponse, type Voter } from './voter.ts';
+import { VoterLag } from './voter-lag.ts';
 
 export interface OwnershipOptions {
   readonly name: string;
@@ -90,7 +91,11 @@ export class Ownership {
    * against it would void the release, and the next owner would have to wait as after a crash.
    */
   readonly #yieldedUntilMs = new Map<number, number>();
-  #available = '';
+  /** The voters that can own slots. */
+  #available: readonly string[] = [];
+  readonly #lag: VoterLag;
+  /** Whether this node lacks much of what a majority has. A claim would then stop the owner long before this node could start. */
+  #isBehind = false;
   /** For each slot, the claims since this node last owned it. */
   readonly #vainClaims = new Map<number, number>();
   /** Requests without a response from every voter, by id. */
@@ -112,15 +117,16 @@ export class Ownership {
   constructor(options: OwnershipOptions, ports: OwnershipPorts) {
     this.#options = options;
     this.#ports = ports;
+    this.#lag = new VoterLag(ports.applied);
   }
 
   /** The nodes that can own slots. Without a majority of the voters among them, claims would be useless. */
   useNodes(available: readonly string[]): void {
     const { name, voters } = this.#options;
-    if (available.join() !== this.#available) this.#yieldedUntilMs.clear();
-    this.#available = available.join();
-    const votes = voters.filter((voter) => available.includes(voter)).length;
-    this.#hasQuorum = votes >= majorityOf(voters.length) && available.includes(name);
+    const votes = voters.filter((voter) => available.includes(voter));
+    if (votes.join() !== this.#available.join()) this.#yieldedUntilMs.clear();
+    this.#available = votes;
+    this.#hasQuorum = votes.length >= majorityOf(voters.length) && available.includes(name);
     this.#preferred = this.#hasQuorum ? preferredSlots(name, available) : [];
   }
 
@@ -147,6 +153,7 @@ export class Ownership {
 
   respond(voter: string, response: VoteResponse, nowMs: number): void {
     this.#ports.voter.learn(voter, response);
+    this.#lag.report(voter, response.vector, nowMs);
     const request = this.#requests.get(response.requestId);
     if (request === undefined || !this.#options.voters.includes(voter)) return;
     for (const slot of response.agreed) {
@@ -169,6 +176,8 @@ export class Ownership {
   /** Continues with what has changed. Returns the effects to carry out, in order. */
   advance(nowMs: number): OwnershipEffect[] {
     this.#ports.voter.review();
+    const level = this.#available.filter((voter) => !this.#lag.isBehind(voter));
+    this.#isBehind = this.#hasQuorum && level.length < majorityOf(this.#options.voters.length);
     do {
       for (const tenure of this.#tenures.values()) this.#review(tenure, nowMs);
       this.#claim(nowMs);
@@ -176,7 +185,7 @@ export class Ownership {
     } while (this.#ask(nowMs));
     this.#wakeAtMs = this.#nextWakeMs();
     const isActive = [...this.#tenures.values()].every(({ state }) => state === 'active');
-    this.#isChanging = !isActive || this.#ports.voter.isRecovering;
+    this.#isChanging = !isActive || this.#ports.voter.isRecovering || this.#isBehind;
     const effects = this.#effects;
     this.#effects = [];
     return effects;
@@ -198,7 +207,8 @@ export class Ownership {
 
   /** Slots that this node should claim. */
   #wanted(): number[] {
-    const used = this.#preferred.filter((slot) => this.#ports.board.highest(slot) !== undefined);
+    const preferred = this.#isBehind ? [] : this.#preferred;
+    const used = preferred.filter((slot) => this.#ports.board.highest(slot) !== undefined);
     return [...used, ...this.#requested].filter((slot) => !this.#tenures.has(slot));
   }
 
@@ -208,7 +218,7 @@ export class Ownership {
   }
 
   get #isAsking(): boolean {
-    return this.#tenures.size > 0 || this.#ports.voter.isRecovering;
+    return this.#tenures.size > 0 || this.#ports.voter.isRecovering || this.#isBehind;
   }
 
   /** Longer than any agreement from before the first majority can last, even on a slow clock. */
