@@ -20,9 +20,12 @@ describe('the figures of the groups of a node', () => {
   let groups: Map<string, GroupState>;
   let reasons: Map<number, WaitingReason>;
   let figures: BacklogFigures;
+  let log: MemoryLogStore['log'];
+  let warnings: string[];
 
   beforeEach(async () => {
-    const { log } = await MemoryLogStore.open(fastTreeHash);
+    warnings = [];
+    ({ log } = await MemoryLogStore.open(fastTreeHash));
     origin = new OriginLog('a');
     clock = new ManualClock(startMs);
     reasons = new Map();
@@ -41,7 +44,8 @@ describe('the figures of the groups of a node', () => {
         explain: (_group: string, { seq }: { readonly seq: number }) => reasons.get(seq),
       },
     };
-    figures = new BacklogFigures({ driver, origin: node, store: log.flushed, views: log.views, clock });
+    const logger = { warn: ({ err }) => warnings.push(err.message) };
+    figures = new BacklogFigures({ driver, origin: node, store: log.flushed, views: log.views, clock, logger });
   });
 
   it('count the messages of its own groups, and dead letters separately', async () => {
@@ -53,6 +57,37 @@ describe('the figures of the groups of a node', () => {
       { count, unsettled, deadLetters, inFlight },
       { count: 1, unsettled: 3, deadLetters: 1, inFlight: 1 },
     );
+  });
+
+  it('search the logs for a group that has settled everything only after a new message or a replay', async (t) => {
+    const jobs = groups.get('jobs');
+    const settleUpTo = (end) => {
+      const settled = [{ origin: origin.id, ranges: [[0, end]] }];
+      for (const [group, state] of groups) state.apply({ kind: 'settle', group, replay: noReplay, settled });
+    };
+    const unsettled = async () => {
+      await figures.count();
+      return figures.read().unsettled;
+    };
+    settleUpTo(6);
+    assert.equal(await unsettled(), 0);
+    const searches = t.mock.method(log.flushed, 'range');
+    assert.deepEqual([await unsettled(), searches.mock.callCount()], [0, 0]);
+    await log.commit([origin.segment([{ topic: 'jobs' }])]);
+    assert.equal(await unsettled(), 1);
+    settleUpTo(7);
+    assert.equal(await unsettled(), 0);
+    jobs.apply(jobs.replayRecord(token, [{ origin: origin.id, ranges: [[0, 2]] }]));
+    assert.equal(await unsettled(), 2);
+  });
+
+  it('stay as they were if the disk cannot be read, which does not end the process', async (t) => {
+    await figures.count();
+    t.mock.method(log.flushed, 'range', () => assert.fail('damaged'));
+    clock.advance(10_000);
+    figures.read();
+    await until('the count has failed', () => warnings.length > 0);
+    assert.deepEqual([figures.read().unsettled, warnings], [4, ['damaged']]);
   });
 
   it('let the node do other work while they count many small groups', async () => {

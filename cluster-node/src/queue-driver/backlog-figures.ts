@@ -2,6 +2,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Clock } from '@grapevine/shared/clock.ts';
 import { deadLetterTopic, deliveryOf, isDeadLetterTopic } from '@grapevine/shared/contracts/queue-headers.ts';
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
+import type { Logger } from 'pino';
 import type { Now } from '../core/ports.ts';
 import { GroupState } from '../queues/group-state.ts';
 import type { Queues } from '../queues/queues.ts';
@@ -22,8 +23,9 @@ export interface BacklogFiguresParts {
   /** The origin of this node. */
   readonly origin: string;
   readonly store: KeyValueReader;
-  readonly views: Pick<Views, 'entry'>;
+  readonly views: Pick<Views, 'entry' | 'topic'>;
   readonly clock: Clock;
+  readonly logger: Pick<Logger, 'warn'>;
 }
 
 /** What the groups of one node have to do, all together. */
@@ -71,6 +73,8 @@ const nothing: Backlogs = { groups: 0, unsettled: 0, inFlight: 0, deadLetters: 0
 export class BacklogFigures {
   readonly #parts: BacklogFiguresParts;
   #counted = new Map<string, Counted>();
+  /** Groups that had settled everything, with `#contentOf` at that time. Most groups are idle, and counting each would read several segments. */
+  readonly #finished = new Map<string, string>();
   #last = nothing;
   #countedAtMs = Number.NEGATIVE_INFINITY;
   #counting: Promise<void> | undefined;
@@ -81,8 +85,12 @@ export class BacklogFigures {
 
   /** Returns the last figures, and counts again in the background if they are old. Readers never wait for a long backlog. */
   read(): Backlogs {
-    const { driver, clock } = this.#parts;
-    if (driver.hasStarted && clock.monotonicMs() - this.#countedAtMs >= maxAgeMs) void this.count();
+    const { driver, clock, logger } = this.#parts;
+    if (driver.hasStarted && clock.monotonicMs() - this.#countedAtMs >= maxAgeMs && this.#counting === undefined) {
+      this.count().catch((error: unknown) =>
+        logger.warn({ err: error }, 'the backlogs of the groups were not counted'),
+      );
+    }
     return this.#last;
   }
 
@@ -126,9 +134,18 @@ export class BacklogFigures {
   }
 
   async #countOf(state: GroupState, limit: number): Promise<number> {
+    const content = this.#contentOf(state);
+    if (this.#finished.get(state.group) === content) return 0;
     let count = 0;
     for await (const _ of unsettledMessages(this.#parts.store, state)) if (++count === limit) break;
+    if (count === 0) this.#finished.set(state.group, content);
     return count;
+  }
+
+  /** Changes whenever a group may have got something to do. */
+  #contentOf({ rules, replay }: GroupState): string {
+    const digests = rules.topics.map((topic) => this.#parts.views.topic(topic)?.digest);
+    return [replay.epoch, replay.counter, ...digests].join();
   }
 
   /** Messages from before the first count wait from the time at which it is their turn. */

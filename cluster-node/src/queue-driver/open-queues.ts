@@ -95,6 +95,7 @@ export function openQueues({ settings, node, store, ...parts }: OpenQueuesParts)
       store: store.log.flushed,
       views,
       clock: suspensionClock,
+      logger: parts.logger,
     }),
     work: new Expiry(driver),
     service: new WorkerRequests({
