@@ -198,9 +198,10 @@ export async function startNodeService(config: Config, logger: Logger): Promise<
         node.holdLog(origin);
         scrubber.logReplaced(origin);
       },
-      release: (origin) => {
+      release: (origin, adopted) => {
         node.resumeLog(origin);
         scrubber.logReplaced(origin);
+        queues?.driver.logReplaced(origin, adopted);
       },
     },
     folder: setAsideFolder(settings.dataDir),

@@ -12,7 +12,7 @@ import type { CopySource } from '../damage/repairer.ts';
 import { damaged } from '../store/damage.ts';
 import { sizeOf } from '../store/head-record.ts';
 import { seqKey } from '../store/keys.ts';
-import type { LogStore } from '../store/log-store.ts';
+import type { CheckedSegment, LogStore } from '../store/log-store.ts';
 import { appendSegment } from '../views/append-segment.ts';
 import { cutLog } from './cut-log.ts';
 import type { FoundFork } from './find-fork.ts';
@@ -24,8 +24,8 @@ import { forkToJson } from './signed-head.ts';
 export interface LogHolder {
   /** Stops accepting segments of this log. Segments accepted before are still committed. */
   hold(origin: string): void;
-  /** Accepts segments again, starting from the log as it is in the store now. */
-  release(origin: string): void;
+  /** Accepts segments again, starting from the log as it is in the store now. It ends with `adopted`, unless replacing it has failed. */
+  release(origin: string, adopted: readonly CheckedSegment[]): void;
 }
 
 export interface AdoptParts {
@@ -126,15 +126,17 @@ export class AdoptRun implements RepairTask {
     if (origin === ownOrigin) throw new GrapevineError('UNAVAILABLE', ownLogMessage);
     const branch = await fetchBranch(store.flushed, { origin, seq, peer: this.#request.adopt }, source, checks);
     holder.hold(origin);
+    let adopted: readonly CheckedSegment[] = [];
     try {
       // Wait for segments that were accepted before `hold`.
       await store.maintain(() => undefined);
       const report = await this.#setAside(fork, branch);
       await this.#replace(origin, branch);
+      adopted = branch.segments;
       await this.#parts.overcome(origin, branch.size);
       return report;
     } finally {
-      holder.release(origin);
+      holder.release(origin, adopted);
     }
   }
 

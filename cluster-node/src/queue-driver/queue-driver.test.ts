@@ -74,3 +74,16 @@ test('a voter that has started claims nothing before it has heard from all other
   slow.resolve(vote);
   assert.deepEqual([await availableAfterReview(), driver.isAboutToVote], [voters, false]);
 });
+
+test('a voter that adopts a shorter branch of a forked log learns its records, and reports only what it has', async (t) => {
+  const { log, driver } = await startDriver(t, ['node-1']);
+  await until('it has read the records', () => !driver.isAboutToVote);
+  const [rejected, adopted] = [[{}, {}, {}], [settlement('adopted')]].map((entries) =>
+    new OriginLog('b').segment(entries),
+  );
+  driver.committed([rejected]);
+  await log.commit([adopted]);
+  driver.logReplaced(adopted.segment.origin, [adopted]);
+  assert.deepEqual([...driver.vote({ requestId: 1, claims: [] }).vector.values()], [2_000, 1]);
+  assert.ok(driver.queues.state('adopted')?.isSettled(job));
+});

@@ -242,6 +242,14 @@ export class QueueDriver implements Stoppable {
     if (topics.has(erasuresTopic)) this.#noteErasures(segments);
   }
 
+  /** Call this when the end of a forked log was removed. `adopted` are the segments in its place, which are part of no commit. */
+  logReplaced(origin: string, adopted: readonly CheckedSegment[]): void {
+    this.committed(adopted);
+    const size = this.#parts.node.flushed().get(origin) ?? 0;
+    this.#applied.set(origin, size);
+    this.#step({ type: 'log-replaced', origin, size });
+  }
+
   /** Responds to another node that claims groups. Throws `UNAVAILABLE` while this node is starting. */
   vote({ leaving, ...request }: VoteQuestion): Vote {
     if (leaving !== undefined) this.#voters.noteLeaving(leaving.name, leaving.boot);

@@ -65,6 +65,8 @@ export type QueueEvent =
       /** `write` effects that are among the new entries, and the size of this node's log that includes them. */
       readonly written: readonly { readonly writeId: number; readonly size: number }[];
     }
+  /** Another branch has replaced the end of a forked log, which may be shorter now. */
+  | { readonly type: 'log-replaced'; readonly origin: string; readonly size: number }
   /** These messages were erased. */
   | { readonly type: 'erased'; readonly messages: readonly (Place & { readonly topic: string })[] }
   /** The records of a `write` effect were not written. */

@@ -126,8 +126,8 @@ export class GroupQueue {
     this.#backlog.grew();
   }
 
-  /** Messages were replayed. Those that wait for another attempt do not wait any longer. */
-  replayed(now: Now): void {
+  /** Forgets the messages that no worker has, and reads the backlog from its start. */
+  readAgain(now: Now): void {
     for (const message of [...this.#backlog.messages()]) if (message.state === 'waiting') this.#remove(message, now);
     this.#backlog.restart();
   }

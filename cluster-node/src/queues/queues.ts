@@ -213,6 +213,9 @@ export class Queues {
         break;
       case 'flushed':
         return this.#flushed(event);
+      case 'log-replaced':
+        this.#logReplaced(event, now);
+        return true;
       case 'erased':
         for (const { topic, ...place } of event.messages) this.#erased(topic, place, now);
         break;
@@ -270,6 +273,17 @@ export class Queues {
       for (const { group } of this.#groups.reading(topic)) this.#grew(group);
     }
     return records.some(({ record }) => record.kind === 'claim' || record.kind === 'release');
+  }
+
+  /** Other messages are in the places of those that were read. */
+  #logReplaced({ origin, size }: Extract<QueueEvent, { type: 'log-replaced' }>, now: Now): void {
+    this.#applied.set(origin, size);
+    for (const { queues } of this.#tenures.values()) {
+      for (const queue of queues.values()) {
+        queue.readAgain(now);
+        this.#touched.add(queue);
+      }
+    }
   }
 
   #erased(topic: string, place: Place, now: Now): void {
@@ -350,7 +364,7 @@ export class Queues {
       const record = queue.state.replayRecord(this.#nextToken(tenure), this.#publishedSince(fromMs));
       this.#writeGroup(tenure, queue.state, [record], [], (confirmation, now) => {
         if (confirmation === 'held') {
-          tenure.queues.get(group)?.replayed(now);
+          tenure.queues.get(group)?.readAgain(now);
           this.#grew(group);
           this.#emit({ type: 'replayed', ticket });
         } else this.#refuse(ticket, confirmation === 'failed' ? 'store-failed' : 'no-owner');
