@@ -172,9 +172,12 @@ export class GroupQueue {
     const done: Message[] = [];
     const gone: Message[] = [];
     const failed: FailedMessage[] = [];
-    const results = settlements.map(({ receipt, outcome }) => {
+    const accepted: Settlement[] = [];
+    const results = settlements.map((settlement) => {
+      const { receipt, outcome } = settlement;
       const message = this.#held(receipt, now);
-      if (message === undefined) return this.#recent.has(receipt, receipt.token) ? 'settled' : 'late';
+      if (message === undefined) return this.#recent.has(settlement) ? 'settled' : 'late';
+      accepted.push(settlement);
       this.#leases.end(message);
       if (outcome.kind === 'release' || outcome.kind === 'unreadable') {
         if (outcome.kind === 'unreadable') message.retryMs = now.monotonicMs + rereadMs;
@@ -192,6 +195,7 @@ export class GroupQueue {
       return 'settled';
     });
     this.#decide({ gone, done, failed }, now, (confirmation) => {
+      if (confirmation === 'held') this.#recent.add(accepted);
       if (confirmation === 'failed') this.#refuse(ticket);
       else {
         const isLost = confirmation === 'lost';
@@ -458,7 +462,6 @@ export class GroupQueue {
   }
 
   #settled(message: Message, now: Now): void {
-    if (message.lease !== undefined) this.#recent.add(message.position, message.lease.token);
     this.#inFlight--;
     this.#remove(message, now);
   }
@@ -470,8 +473,6 @@ export class GroupQueue {
 
   #retry(message: Message, failure: Failure, now: Now): void {
     failedBefore(message, failure, now);
-    // This run has ended, and the next one waits for its time.
-    if (failure.attempts === 0 && message.lease !== undefined) this.#recent.add(message.position, message.lease.token);
     this.#inFlight--;
     this.#schedule.add(message, now);
   }

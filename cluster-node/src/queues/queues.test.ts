@@ -88,6 +88,27 @@ describe('a work queue', () => {
     assert.equal(node.queues.inFlight('jobs'), 0);
   });
 
+  it('confirms a repeated settlement, but no other outcome of the same delivery', () => {
+    const outcomes = [{ kind: 'done' }, { kind: 'release' }, later, { kind: 'reject', reason: 'no such order' }];
+    for (const outcome of outcomes) {
+      const { node } = nodeWith({});
+      const [delivery] = node.lease();
+      assert.equal(node.settle(delivery, outcome), 'settled');
+      assert.deepEqual(
+        outcomes.map((second) => node.settle(delivery, second)),
+        outcomes.map((second) => (second === outcome ? 'settled' : 'late')),
+      );
+    }
+  });
+
+  it('tells a worker that it is late if its message has become a dead letter meanwhile', () => {
+    const { node } = nodeWith({});
+    node.define({ maxAttempts: 1 });
+    const [delivery] = node.lease();
+    node.wait(33_000);
+    assert.deepEqual([node.deadLetters.length, node.settle(delivery)], [1, 'late']);
+  });
+
   it('extends leases, up to twelve hours', () => {
     const { node } = nodeWith({});
     const [delivery] = node.lease();

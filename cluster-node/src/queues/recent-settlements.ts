@@ -1,4 +1,5 @@
-import { compareTokens, type Place, type Token } from './records.ts';
+import type { Settlement } from './events.ts';
+import { compareTokens } from './records.ts';
 
 /** Enough for the responses that can be lost when a connection breaks. */
 const most = 1_000;
@@ -6,17 +7,24 @@ const most = 1_000;
 /** The last confirmed settlements. A worker that did not get the response settles once more, and is not late. */
 export class RecentSettlements {
   /** A ring. Every job is added and hardly any is looked for, so a map would cost more than it saves. */
-  readonly #settled: { readonly place: Place; readonly token: Token }[] = [];
+  readonly #settled: Settlement[] = [];
   #next = 0;
 
-  add(place: Place, token: Token): void {
-    this.#settled[this.#next] = { place, token };
-    this.#next = (this.#next + 1) % most;
+  add(settlements: readonly Settlement[]): void {
+    for (const settlement of settlements) {
+      this.#settled[this.#next] = settlement;
+      this.#next = (this.#next + 1) % most;
+    }
   }
 
-  has({ origin, seq }: Place, token: Token): boolean {
+  /** Whether this delivery was settled with the same kind of outcome. */
+  has({ receipt: { origin, seq, token }, outcome: { kind } }: Settlement): boolean {
     return this.#settled.some(
-      (one) => one.place.seq === seq && one.place.origin === origin && compareTokens(one.token, token) === 0,
+      ({ receipt, outcome }) =>
+        receipt.seq === seq &&
+        receipt.origin === origin &&
+        compareTokens(receipt.token, token) === 0 &&
+        outcome.kind === kind,
     );
   }
 }
