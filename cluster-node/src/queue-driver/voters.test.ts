@@ -30,7 +30,7 @@ function votersWith(response) {
     await turn();
     return voters.available();
   };
-  return { other, availableAt };
+  return { voters, other, availableAt };
 }
 
 test('voters are available immediately after the start of this node, and after their own', async () => {
@@ -44,4 +44,14 @@ test('a voter whose release has no work queues is asked only every ten seconds',
   const { other, availableAt } = votersWith(undefined);
   for (const nowMs of [500, 700, 10_400, 10_500, 10_700]) assert.deepEqual(await availableAt(nowMs), ['node-1']);
   assert.equal(other.questions, 2);
+});
+
+test('a voter that gets votes, but no gossip from a majority, tells the others to take its groups', async () => {
+  const { voters, other, availableAt } = votersWith(vote);
+  await availableAt(500);
+  const doubtsWhile = (state) => {
+    other.member = record(2, { state });
+    return voters.doubts();
+  };
+  assert.deepEqual(['suspect', 'dead', 'alive'].map(doubtsWhile), [[], ['node-1'], []]);
 });

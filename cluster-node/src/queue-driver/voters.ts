@@ -96,7 +96,11 @@ export class Voters {
 
   /** The voters that this node considers unfit to own groups. */
   doubts(): Doubts {
-    return this.#fitness.ownDoubts(this.#parts.canWrite(), this.#parts.clock.monotonicMs());
+    const { voters, canWrite, clock } = this.#parts;
+    // Votes use HTTP, and may continue while a firewall keeps out the messages of the others.
+    const dead = this.others().filter(({ state }) => state === 'dead');
+    const hearsMajority = voters.length - dead.length >= majorityOf(voters.length);
+    return this.#fitness.ownDoubts(canWrite() && hearsMajority, clock.monotonicMs());
   }
 
   /** A voter that is about to stop should own nothing any more. */
