@@ -274,7 +274,7 @@ export async function startNodeService(config: Config, logger: Logger): Promise<
   const retention = new Retention({
     rules: new RetentionRules(settings.retention),
     store: store.log,
-    work: queues?.work,
+    work: queues?.checkedWork,
     hash: fastTreeHash,
     clock: systemClock,
     logger,

@@ -20,6 +20,8 @@ export type Found<Entry extends StoredEntry> = Entry | 'damaged' | undefined;
 /** Reads the messages that are being delivered: from memory, the disk or the archive. */
 export class JobMessages {
   readonly #parts: JobMessagesParts;
+  /** From a failed fetch until the next successful one. Workers do not wait for the archive then, so that they get the other messages. */
+  #isArchiveDown = false;
 
   constructor(parts: JobMessagesParts) {
     this.#parts = parts;
@@ -51,10 +53,16 @@ export class JobMessages {
 
   /** Fetches the body from the archive. */
   async #complete(stored: StoredEntry): Promise<Found<CompleteEntry>> {
+    const { bodies } = this.#parts.node;
     try {
-      return (await this.#parts.node.bodies.complete([stored]))[0];
+      if (!this.#isArchiveDown) return (await bodies.complete([stored]))[0];
+      const fetched = bodies.ready(stored);
+      this.#isArchiveDown = fetched === undefined;
+      return fetched ?? 'damaged';
     } catch (error) {
-      return isArchiveFailure(error) ? 'damaged' : this.#damaged(error);
+      if (!isArchiveFailure(error)) return this.#damaged(error);
+      this.#isArchiveDown = true;
+      return 'damaged';
     }
   }
 

@@ -9,6 +9,7 @@ import type { ClusterNode } from '../node.ts';
 import type { NodeStore } from '../node-store.ts';
 import type { UnfinishedWork } from '../retention/unfinished-work.ts';
 import { BacklogFigures } from './backlog-figures.ts';
+import { CheckedWork } from './checked-work.ts';
 import { Expiry } from './expiry.ts';
 import { MessagePositions } from './message-positions.ts';
 import { QueueDriver, type QueueNode } from './queue-driver.ts';
@@ -32,8 +33,10 @@ export interface OpenQueues {
   readonly service: QueueService;
   readonly eraser: RecordEraser;
   readonly backlogs: BacklogFigures;
-  /** For retention. */
+  /** For the archive, from which bodies can be fetched again. */
   readonly work: UnfinishedWork;
+  /** For retention. */
+  readonly checkedWork: UnfinishedWork;
 }
 
 /** Connects the work queues to a node. Returns undefined if no voters are configured. Throws `DATA_DIR_UNUSABLE` or `DISK_FULL`. */
@@ -86,6 +89,7 @@ export function openQueues({ settings, node, store, ...parts }: OpenQueuesParts)
     logger: parts.logger,
     onDamage: (damage) => node.suspect(damage),
   });
+  const work = new Expiry(driver);
   return {
     driver,
     eraser,
@@ -97,7 +101,14 @@ export function openQueues({ settings, node, store, ...parts }: OpenQueuesParts)
       clock: suspensionClock,
       logger: parts.logger,
     }),
-    work: new Expiry(driver),
+    work,
+    checkedWork: new CheckedWork({
+      work,
+      flushed: queueNode.flushed,
+      survey: () => driver.survey(),
+      isUsed: () => driver.queues.isUsed,
+      clock: suspensionClock,
+    }),
     service: new WorkerRequests({
       driver,
       node: queueNode,

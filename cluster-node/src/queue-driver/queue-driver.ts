@@ -6,7 +6,6 @@ import type { Stoppable } from '@grapevine/shared/lifecycle.ts';
 import { erasuresTopic, queuesTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { Random } from '@grapevine/shared/random.ts';
 import type { Logger } from 'pino';
-import { archiveFailure } from '../archive/archive-failure.ts';
 import type { Bodies } from '../archive/bodies.ts';
 import type { Now } from '../core/ports.ts';
 import type { EntryDraft } from '../core/writer.ts';
@@ -22,12 +21,12 @@ import type { CheckedSegment } from '../store/log-store.ts';
 import { erasedBy } from '../views/requested-erasures.ts';
 import type { Views } from '../views/views.ts';
 import type { MemberDigest } from '../wire/messages.ts';
-import { deadLetterDraft } from './dead-letters.ts';
+import { DeadLetterDrafts } from './dead-letter-drafts.ts';
 import { isGone } from './gone-messages.ts';
 import { QueueCounts } from './queue-counts.ts';
 import type { RecentMessages } from './recent-messages.ts';
 import { readQueueRecords } from './stored-records.ts';
-import { type AskVoter, type Vote, type VoteQuestion, Voters } from './voters.ts';
+import { type AskVoter, type Survey, type Vote, type VoteQuestion, Voters } from './voters.ts';
 
 export interface QueueDriverOptions {
   readonly name: string;
@@ -106,6 +105,7 @@ export class QueueDriver implements Stoppable {
   readonly counts = new QueueCounts();
   readonly #parts: QueueDriverParts;
   readonly #voters: Voters;
+  readonly #deadLetters: DeadLetterDrafts;
   readonly #ownSizeAtStart: number;
   /** Undefined until this node knows that its own log is complete and has read all records. */
   #queues: Queues | undefined;
@@ -131,6 +131,7 @@ export class QueueDriver implements Stoppable {
   constructor(parts: QueueDriverParts) {
     const { options, node, askVoter } = parts;
     this.#parts = parts;
+    this.#deadLetters = new DeadLetterDrafts(parts.views, node.bodies);
     this.#ownSizeAtStart = node.flushed().get(options.origin) ?? 0;
     this.#voters = new Voters({
       name: options.name,
@@ -188,6 +189,10 @@ export class QueueDriver implements Stoppable {
   /** Why there are too few. */
   get missingVoters(): string {
     return this.#voters.explainMissing(this.#available);
+  }
+
+  survey(): Promise<Survey> {
+    return this.#voters.survey();
   }
 
   now(): Now {
@@ -388,16 +393,8 @@ export class QueueDriver implements Stoppable {
 
   /** Has to call `append` before it returns, because the records must be in the order of the effects. */
   async #append({ records, deadLetters }: Extract<QueueEffect, { type: 'write' }>): Promise<number> {
-    const { node, views, options } = this.#parts;
-    const drafts: EntryDraft[] = [];
-    for (const letter of deadLetters) {
-      const stored = views.entry(letter.origin, letter.seq);
-      // Nothing is left to copy of an erased message.
-      if (stored === undefined) continue;
-      const complete = node.bodies.ready(stored);
-      if (complete === undefined) throw archiveFailure('the body of a dead letter is being fetched');
-      drafts.push(deadLetterDraft(letter, complete));
-    }
+    const { node, options } = this.#parts;
+    const drafts = deadLetters.length === 0 ? [] : this.#deadLetters.draftsOf(deadLetters);
     const author = `node:${options.name}`;
     for (const record of records) {
       for (const body of encodeRecord(record)) {

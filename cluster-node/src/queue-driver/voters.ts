@@ -1,4 +1,5 @@
 import type { Clock } from '@grapevine/shared/clock.ts';
+import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
 import { majorityOf, type VoteRequest, type VoteResponse } from '../queues/voter.ts';
 import type { MemberDigest } from '../wire/messages.ts';
 import { type Doubts, VoterFitness } from './voter-fitness.ts';
@@ -14,6 +15,14 @@ export interface Vote extends VoteResponse {
 
 /** Returns the vote of a member; undefined if it belongs to a release without work queues. Rejects if it does not respond in time. */
 export type AskVoter = (voter: MemberDigest, request: VoteQuestion, timeoutMs: number) => Promise<Vote | undefined>;
+
+/** What the other voters have on disk. */
+export interface Survey {
+  /** Of those that have responded and do not abstain. */
+  readonly vectors: readonly Vector[];
+  /** How many of them make a majority, together with this node if it votes. */
+  readonly needed: number;
+}
 
 export interface VotersParts {
   /** The name of this node. */
@@ -87,6 +96,19 @@ export class Voters {
     }
     const capable = running.filter(isCapable).map((voter) => voter.name);
     return this.#fitness.fitAmong([...(isVoter ? [name] : []), ...capable].sort(), this.doubts());
+  }
+
+  /** Asks all running voters now. One of a release without work queues has nothing that matters. */
+  async survey(): Promise<Survey> {
+    const { name, voters, ask } = this.#parts;
+    const running = this.others().filter(({ state }) => state === 'alive' || state === 'suspect');
+    const responses = await Promise.allSettled(
+      running.map((voter) => ask(voter, { requestId: 0, claims: [] }, timeoutMs)),
+    );
+    const votes = responses.flatMap((response) => (response.status === 'fulfilled' ? [response.value] : []));
+    const vectors = votes.filter((vote) => vote?.isRecovering !== true).map((vote) => vote?.vector ?? new Map());
+    const ownVotes = voters.includes(name) && !this.#abstains(name) ? 1 : 0;
+    return { vectors, needed: majorityOf(voters.length) - ownVotes };
   }
 
   /** Whether each running voter has responded or failed to. Until then, `available` lacks voters only because this node has just started. */

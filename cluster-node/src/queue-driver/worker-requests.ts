@@ -1,4 +1,4 @@
-import { setTimeout as pause } from 'node:timers/promises';
+import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
 import type { Message } from '@grapevine/shared/contracts/node-api.ts';
 import type {
   ExtendResponse,
@@ -100,6 +100,8 @@ export class WorkerRequests implements QueueService {
         .map((delivery, i) => this.#jobOf(group, delivery, stored[i]))
         .filter((job) => job !== undefined);
       if (jobs.length > 0 || leftMs() === 0 || signals.some(({ aborted }) => aborted)) return { jobs };
+      // Thousands in a row may be unreadable.
+      await nextTurn();
     }
   }
 
@@ -215,7 +217,7 @@ export class WorkerRequests implements QueueService {
       case 'store-failed':
         return new GrapevineError(
           'UNAVAILABLE',
-          'The disk of this node refused the records. Repeat the request.',
+          'The disk of this node refused the records, or a dead letter needs its body from the archive. Repeat the request.',
           retry,
         );
       case 'no-quorum':

@@ -117,7 +117,7 @@ export type QueueEvent =
  * - `different-topics`: the group exists with other topics or another order, which cannot change.
  * - `no-group`: the group was removed, or there is nothing to remove.
  * - `too-many`: too many workers are waiting.
- * - `store-failed`: the disk refused the records. The worker still has its messages.
+ * - `store-failed`: the disk refused the records, or a dead letter could not be read. The worker still has its messages.
  */
 export type Refusal =
   | 'not-owner'

@@ -117,6 +117,7 @@ export class Retention implements Stoppable {
     for (const entry of erased) this.#count(entry);
     const unfinished = slices.flatMap((slice) => slice.unfinished);
     const isExpired = unfinished.length > 0 && (await this.#parts.work?.expire(unfinished)) === true;
+    if ((await this.#parts.work?.catchUp?.()) === true) return true;
     // Without progress, the next slice would find the same messages.
     const isStuck = unfinished.length > 0 && erased.length === 0;
     return isExpired || (!isStuck && (more || nextTopic !== undefined || nextReplaced !== undefined));

@@ -15,6 +15,11 @@ export interface UnfinishedWork {
    * Resolves with whether there were any.
    */
   expire(messages: readonly UnfinishedMessage[]): Promise<boolean>;
+  /**
+   * Learns of groups that were defined at other nodes, if `isNeeded` was unsure. Resolves with whether more can be erased now, and rejects
+   * if too few nodes respond.
+   */
+  catchUp?(): Promise<boolean>;
 }
 
 /** For nodes without work queues. */

@@ -1,0 +1,19 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate as turn } from 'node:timers/promises';
+import { DeadLetterDrafts } from './dead-letter-drafts.ts';
+
+test('the second try has all archived bodies of a batch, whichever the cache of the archive has kept', async () => {
+  const entry = (_origin, seq) => ({ id: `${seq}`, entry: { seq, topic: 'jobs', headers: {} } });
+  const withBody = ({ id, entry }) => ({ id, entry: { ...entry, body: Uint8Array.of(entry.seq) } });
+  const cached = new Set(['1']);
+  const ready = (stored) => (cached.delete(stored.id) ? withBody(stored) : undefined);
+  const drafts = new DeadLetterDrafts({ entry }, { ready, complete: async (items) => items.map(withBody) });
+  const letters = [0, 1, 2].map((seq) => ({ origin: 'a', seq, group: 'jobs', reason: 'no', attempts: 1 }));
+  assert.throws(() => drafts.draftsOf(letters), { code: 'ARCHIVE_UNAVAILABLE' });
+  await turn();
+  assert.deepEqual(
+    drafts.draftsOf(letters).map(({ topic, body }) => [topic, ...body]),
+    [0, 1, 2].map((seq) => ['jobs.dead', seq]),
+  );
+});

@@ -1,0 +1,56 @@
+import { archiveFailure } from '../archive/archive-failure.ts';
+import type { Bodies } from '../archive/bodies.ts';
+import type { EntryDraft } from '../core/writer.ts';
+import type { DeadLetter } from '../queues/events.ts';
+import { type CompleteEntry, isComplete, type StoredEntry } from '../views/stored-entry.ts';
+import type { Views } from '../views/views.ts';
+import { deadLetterDraft } from './dead-letters.ts';
+
+/** How long fetched bodies wait for the next try, in milliseconds. It usually comes after a second. */
+const keepMs = 30_000;
+
+/**
+ * Reads the messages that become dead letters. Records cannot wait for the archive, because they are written in order, so a write with an
+ * archived body fails until that is here.
+ */
+export class DeadLetterDrafts {
+  readonly #views: Pick<Views, 'entry'>;
+  readonly #bodies: Bodies;
+  /** By id; at most the messages in flight. The cache of the archive is too small for the objects of a whole batch. */
+  readonly #fetched = new Map<string, CompleteEntry>();
+
+  constructor(views: Pick<Views, 'entry'>, bodies: Bodies) {
+    this.#views = views;
+    this.#bodies = bodies;
+  }
+
+  /** Throws `DataDamage`, and `ARCHIVE_UNAVAILABLE` until all bodies have been fetched. */
+  draftsOf(letters: readonly DeadLetter[]): EntryDraft[] {
+    const drafts: EntryDraft[] = [];
+    const missing: StoredEntry[] = [];
+    for (const letter of letters) {
+      const stored = this.#views.entry(letter.origin, letter.seq);
+      // Nothing is left to copy of an erased message.
+      if (stored === undefined) continue;
+      const complete = isComplete(stored) ? stored : (this.#fetched.get(stored.id) ?? this.#bodies.ready(stored));
+      if (complete === undefined) missing.push(stored);
+      else drafts.push(deadLetterDraft(letter, complete));
+      if (complete !== undefined && complete !== stored) this.#keep(complete);
+    }
+    if (missing.length === 0) return drafts;
+    // A failure is reported by the next try.
+    this.#bodies.complete(missing).then(
+      (fetched) => {
+        for (const one of fetched) this.#keep(one);
+      },
+      () => undefined,
+    );
+    throw archiveFailure('the body of a dead letter is being fetched');
+  }
+
+  #keep(complete: CompleteEntry): void {
+    if (this.#fetched.has(complete.id)) return;
+    this.#fetched.set(complete.id, complete);
+    setTimeout(() => this.#fetched.delete(complete.id), keepMs).unref();
+  }
+}
