@@ -34,7 +34,7 @@ interface Check extends Survey {
  */
 export class CheckedWork implements UnfinishedWork {
   readonly #parts: CheckedWorkParts;
-  /** The last check of whose voters this node has everything. */
+  /** The last check for which this node has everything that enough voters had. */
   #passed: Check | undefined;
   /** A later one, for which entries are still missing. */
   #open: Check | undefined;
@@ -77,7 +77,7 @@ export class CheckedWork implements UnfinishedWork {
     const { clock, flushed, survey, isUsed } = this.#parts;
     const [askedMs, messages] = [clock.monotonicMs(), new Map(flushed())];
     const { vectors, needed } = await survey();
-    // In a cluster without work queues, retention does not depend on other nodes.
+    // In a cluster without work queues, the voters that respond are enough.
     if (vectors.length >= needed || !isUsed()) return { askedMs, messages, vectors, needed };
     throw new GrapevineError(
       'NO_QUORUM',

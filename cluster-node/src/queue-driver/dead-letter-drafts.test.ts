@@ -16,4 +16,5 @@ test('the second try has all archived bodies of a batch, whichever the cache of 
     drafts.draftsOf(letters).map(({ topic, body }) => [topic, ...body]),
     [0, 1, 2].map((seq) => ['jobs.dead', seq]),
   );
+  assert.throws(() => drafts.draftsOf(letters), { code: 'ARCHIVE_UNAVAILABLE' }, 'bodies are not kept after their use');
 });

@@ -16,7 +16,7 @@ const keepMs = 30_000;
 export class DeadLetterDrafts {
   readonly #views: Pick<Views, 'entry'>;
   readonly #bodies: Bodies;
-  /** By id; at most the messages in flight. The cache of the archive is too small for the objects of a whole batch. */
+  /** By id, until they are used, so only those of writes that wait. The cache of the archive is too small for the objects of a whole batch. */
   readonly #fetched = new Map<string, CompleteEntry>();
 
   constructor(views: Pick<Views, 'entry'>, bodies: Bodies) {
@@ -27,6 +27,7 @@ export class DeadLetterDrafts {
   /** Throws `DataDamage`, and `ARCHIVE_UNAVAILABLE` until all bodies have been fetched. */
   draftsOf(letters: readonly DeadLetter[]): EntryDraft[] {
     const drafts: EntryDraft[] = [];
+    const archived: CompleteEntry[] = [];
     const missing: StoredEntry[] = [];
     for (const letter of letters) {
       const stored = this.#views.entry(letter.origin, letter.seq);
@@ -35,22 +36,27 @@ export class DeadLetterDrafts {
       const complete = isComplete(stored) ? stored : (this.#fetched.get(stored.id) ?? this.#bodies.ready(stored));
       if (complete === undefined) missing.push(stored);
       else drafts.push(deadLetterDraft(letter, complete));
-      if (complete !== undefined && complete !== stored) this.#keep(complete);
+      if (complete !== undefined && complete !== stored) archived.push(complete);
     }
-    if (missing.length === 0) return drafts;
-    // A failure is reported by the next try.
+    if (missing.length === 0) {
+      for (const { id } of archived) this.#fetched.delete(id);
+      return drafts;
+    }
+    this.#keep(archived);
+    // After a failure, the next try fetches them again.
     this.#bodies.complete(missing).then(
-      (fetched) => {
-        for (const one of fetched) this.#keep(one);
-      },
+      (fetched) => this.#keep(fetched),
       () => undefined,
     );
     throw archiveFailure('the body of a dead letter is being fetched');
   }
 
-  #keep(complete: CompleteEntry): void {
-    if (this.#fetched.has(complete.id)) return;
-    this.#fetched.set(complete.id, complete);
-    setTimeout(() => this.#fetched.delete(complete.id), keepMs).unref();
+  #keep(entries: readonly CompleteEntry[]): void {
+    for (const entry of entries) this.#fetched.set(entry.id, entry);
+    // The timer must not refer to the bodies.
+    const ids = entries.map(({ id }) => id);
+    setTimeout(() => {
+      for (const id of ids) this.#fetched.delete(id);
+    }, keepMs).unref();
   }
 }
