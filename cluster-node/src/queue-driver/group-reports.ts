@@ -121,6 +121,7 @@ export class GroupReports {
     switch (reason.kind) {
       case 'in-flight':
       case 'previous-owner':
+      case 'repair':
         return { why: reason.kind, atMs: reason.untilMs };
       case 'retry':
       case 'scheduled':

@@ -53,6 +53,56 @@ describe('a damaged message', () => {
   });
 });
 
+describe('a damaged message of an ordered group', () => {
+  function orderedNode() {
+    const made = nodeWith({ key: 'ada' }, { key: 'ada' }, { key: 'bob' }, {});
+    assert.equal(made.node.define({ isOrdered: true }), 'defined');
+    const [keyless, ...others] = made.node.lease(10);
+    assert.deepEqual([keyless.seq - made.place.seq, others, made.node.settle(keyless)], [3, [], 'settled']);
+    return made;
+  }
+
+  it('keeps later messages with a key waiting until its own key is known', () => {
+    const { node, lease, place } = orderedNode();
+    const why = node.queues.explain('jobs', { ...place, seq: place.seq + 2 }, node.now);
+    assert.deepEqual(why, { kind: 'repair', untilMs: node.now.wallMs + 120_000 });
+    node.wait(10_000);
+    assert.deepEqual(lease(), []);
+    node.disk.damaged.clear();
+    node.wait(5_000);
+    assert.deepEqual(lease(), [
+      [0, 1],
+      [2, 1],
+    ]);
+  });
+
+  it('lets them pass after two minutes without a repair, even if workers ask only now and then', () => {
+    const { node, lease } = orderedNode();
+    node.wait(119_999);
+    assert.deepEqual(lease(), []);
+    node.wait(100_000);
+    assert.deepEqual(lease(), [
+      [1, 1],
+      [2, 1],
+    ]);
+  });
+
+  it('lets them pass once it is erased', () => {
+    const { node, lease, place } = orderedNode();
+    const { find, read } = node.disk;
+    node.disk.find = (topics, at) => (at.seq === place.seq ? undefined : find.call(node.disk, topics, at));
+    node.disk.read = (...args) => {
+      const { positions, reached } = read.apply(node.disk, args);
+      return { positions: positions.filter(({ seq }) => seq !== place.seq), reached };
+    };
+    node.wait(5_000);
+    assert.deepEqual(lease(), [
+      [1, 1],
+      [2, 1],
+    ]);
+  });
+});
+
 it('a message that cannot be read for its worker comes again later, as the same attempt', () => {
   const { node, lease } = nodeWith({});
   node.disk.damaged.clear();

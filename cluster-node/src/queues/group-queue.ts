@@ -9,8 +9,10 @@ import type { DeadLetter, Delivery, QueueEffect, Receipt, Settlement } from './e
 import type { GroupState } from './group-state.ts';
 import { Leases } from './leases.ts';
 import type { Lease, Message, MessageReader } from './message.ts';
+import type { PlaceMap } from './place-map.ts';
 import { RecentSettlements } from './recent-settlements.ts';
 import { compareTokens, type Failure, type GroupRecord, type Hold, type Place, type Token } from './records.ts';
+import { RepairWait } from './repair-wait.ts';
 import { maxRetryDelayMs, retryDelayMs } from './retry-delay.ts';
 import { Schedule } from './schedule.ts';
 import type { WaitingReason } from './waiting-reason.ts';
@@ -30,6 +32,8 @@ export interface GroupQueuePorts {
   readonly random: Random;
   /** Whether a message was erased, or is not repeated any more. Reads from the disk. */
   readonly isGone: (place: Place) => boolean;
+  /** Monotonic time at which this owner first read each damaged message. */
+  readonly damageFoundMs: PlaceMap<number>;
   /** The epoch of this owner's claim. */
   readonly epoch: number;
   /** Returns a token that is later than all before. */
@@ -85,6 +89,7 @@ export class GroupQueue {
   readonly #schedule: Schedule;
   readonly #leases = new Leases();
   readonly #recent = new RecentSettlements();
+  readonly #repairWait: RepairWait;
   readonly #inherited: Inheritance;
   #wants: Want[] = [];
   /** Messages in the states `leased` and `deciding`. */
@@ -94,6 +99,7 @@ export class GroupQueue {
     this.#options = options;
     this.#ports = ports;
     this.#inherited = inherited;
+    this.#repairWait = new RepairWait(ports.damageFoundMs);
     this.#schedule = new Schedule(ports.state.rules.isOrdered);
     this.#backlog = new Backlog(ports.state, ports.reader, this.#schedule);
   }
@@ -283,6 +289,8 @@ export class GroupQueue {
     }
     if (this.state.rules.isPaused) return { kind: 'paused' };
     const reason = this.#schedule.explain(message, now);
+    const awaitsRepair = reason?.kind === 'retry' && message.retryMs === this.#repairWait.untilMs(message.position);
+    if (awaitsRepair) return { kind: 'repair', untilMs: reason.atMs };
     return reason ?? { kind: this.#isFull ? 'in-flight-limit' : 'no-worker' };
   }
 
@@ -332,6 +340,10 @@ export class GroupQueue {
     const message = this.#backlog.reread(damaged);
     if (message === undefined) this.#drop([damaged], now);
     else this.#admit([message], now);
+    if (message === damaged || !this.state.rules.isOrdered) return;
+    this.#repairWait.end(damaged.position);
+    this.readAgain(now);
+    this.load(now);
   }
 
   /** Schedules a message with what is written down about it. */
@@ -339,12 +351,14 @@ export class GroupQueue {
     const { state } = this.#ports;
     const { position } = message;
     if (position.isDamaged === true) {
+      if (state.rules.isOrdered) this.#repairWait.begin(position, now.monotonicMs);
       message.retryMs = now.monotonicMs + rereadMs;
       this.#schedule.add(message, now);
       return;
     }
     const failure = state.failure(position);
     if (failure !== undefined) failedBefore(message, failure, now);
+    message.retryMs = Math.max(message.retryMs, this.#repairWait.untilMs(position));
     const { startedMs, unknown, untilMs } = this.#inherited;
     const hold = state.hold(position);
     const heldUntilMs = startedMs + (hold?.leaseMs ?? 0) * clockTolerance;

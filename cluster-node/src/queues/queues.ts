@@ -10,6 +10,7 @@ import type { GroupState } from './group-state.ts';
 import { Groups } from './groups.ts';
 import type { MessageReader } from './message.ts';
 import { Ownership, type OwnershipOptions } from './ownership.ts';
+import { PlaceMap } from './place-map.ts';
 import {
   type Claim,
   type GroupRecord,
@@ -54,6 +55,7 @@ interface Tenure {
   readonly claim: Claim;
   readonly inherited: Inheritance;
   readonly checkpoints: Checkpoints;
+  readonly damageFoundMs: PlaceMap<number>;
   /** Groups with workers. */
   readonly queues: Map<string, GroupQueue>;
 }
@@ -443,6 +445,7 @@ export class Queues {
       claim,
       inherited: { startedMs: monotonicMs, untilMs: monotonicMs + leaseMs * clockTolerance, unknown: messages },
       checkpoints: new Checkpoints(this.#options.checkpointEvery, this.#applied),
+      damageFoundMs: new PlaceMap(),
       queues: new Map(),
     });
   }
@@ -494,6 +497,7 @@ export class Queues {
         ...this.#ports,
         state,
         isGone: (place) => this.#ports.isGone(group, place),
+        damageFoundMs: tenure.damageFoundMs,
         epoch: tenure.claim.epoch,
         nextToken: () => this.#nextToken(tenure),
         emit: (effect) => this.#emit(effect),

@@ -132,6 +132,7 @@ export const waitingMessageSchema = z.object({
     'scheduled',
     'key',
     'previous-owner',
+    'repair',
     'in-flight-limit',
     'paused',
     'backlog',

@@ -35,3 +35,27 @@ test('damaged jobs wait for their repair, and keep their time, group, key and at
   const repaired = await until('the repaired job comes', async () => describe(await lease(20_000)).at(0));
   assert.deepEqual([repaired, ...describe(await lease(0))], [['damaged: now', 'ada', 1]]);
 });
+
+test('in an ordered group, no job overtakes a damaged one with its key', async () => {
+  await using resources = new AsyncDisposableStack();
+  const environment = { GRAPEVINE_NODE__QUEUES__VOTERS: '["node-1"]' };
+  const { dataDir, nodes, client } = await startQueueNodes(resources, { environment }, [1, 2]);
+  const { queues } = client;
+  const lease = async (waitMs) => (await queues.lease(caller, 'jobs', { count: 10, waitMs })).jobs;
+  const bodies = (jobs) => jobs.map(({ message }) => message.body);
+  for (const message of [{ body: 'damaged: first', key: 'ada' }, { body: 'second', key: 'ada' }, { body: 'no key' }]) {
+    await client.publish(caller, { messages: [{ topic: 'jobs', ...message }], acks: 2 });
+  }
+  await queues.define(caller, 'jobs', { isOrdered: true });
+  await pauseProcess(nodes[1].pid);
+  resources.defer(() => void process.kill(nodes[1].pid, 'SIGCONT'));
+  await flipBitIn(join(dataDir, 'node-1'), 'damaged: ');
+
+  assert.deepEqual(bodies(await lease(20_000)), ['no key']);
+  const { unsettled } = await queues.inspect(caller, 'jobs', { limit: 10 });
+  assert.equal(unsettled.find(({ key }) => key === 'ada').why, 'repair');
+  process.kill(nodes[1].pid, 'SIGCONT');
+  const first = await until('the repaired job comes', async () => (await lease(20_000)).at(0));
+  await queues.settle(caller, 'jobs', { settlements: [{ receipt: first.receipt, outcome: 'done' }] });
+  assert.deepEqual(bodies([first, ...(await lease(20_000))]), ['damaged: first', 'second']);
+});

@@ -78,6 +78,12 @@ function Why({ message: { why, until, behind } }: { readonly message: UnsettledM
           )}
         </>
       );
+    case 'repair':
+      return (
+        <>
+          <Badge tone="waiting" words="the repair" /> of a damaged message that may have its key, at most until {at}
+        </>
+      );
     case 'previous-owner':
       return (
         <>
