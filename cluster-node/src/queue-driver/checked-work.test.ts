@@ -45,6 +45,18 @@ test('a node that is cut off soon stops erasing, unless the cluster has no work 
   assert.equal(await without.mayErase(1), true);
 });
 
+test('a node that stays behind says why it erases nothing, and erases once it has caught up', async () => {
+  const { node, mayErase } = voterAmong([5]);
+  assert.equal(await mayErase(1), false);
+  node.clock.advance(10_000);
+  // Each time, or the log would say that retention works again.
+  for (let i = 0; i < 2; i++)
+    await assert.rejects(mayErase(1), { code: 'UNAVAILABLE', message: /catches up or has a fork/ });
+  node.flushed.set('b', 5);
+  node.clock.advance(10_000);
+  assert.equal(await mayErase(1), true);
+});
+
 test('a new node does not conclude from its own few entries that there are no work queues', async () => {
   assert.equal(await voterAmong([5], false).mayErase(1), false);
 });

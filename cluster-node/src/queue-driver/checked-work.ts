@@ -38,6 +38,8 @@ export class CheckedWork implements UnfinishedWork {
   #passed: Check | undefined;
   /** A later one, for which entries are still missing. */
   #open: Check | undefined;
+  /** The time of the first check since `#passed` for which entries were missing. */
+  #behindSinceMs: number | undefined;
   /** Voters are asked only if there is something to erase. */
   #wasUnsure = false;
 
@@ -70,6 +72,8 @@ export class CheckedWork implements UnfinishedWork {
     const hasPassed = covered.length >= Math.min(check.needed, check.vectors.length);
     this.#open = hasPassed ? undefined : check;
     if (hasPassed) this.#passed = check;
+    this.#behindSinceMs = hasPassed ? undefined : (this.#behindSinceMs ?? check.askedMs);
+    if (this.#behindSinceMs !== undefined && check.askedMs > this.#behindSinceMs) throw stillBehind();
     return hasPassed;
   }
 
@@ -88,4 +92,9 @@ export class CheckedWork implements UnfinishedWork {
   #isValid(check: Check | undefined): check is Check {
     return check !== undefined && this.#parts.clock.monotonicMs() - check.askedMs < validMs;
   }
+}
+
+function stillBehind(): GrapevineError {
+  const found = 'This node lacks entries that a majority of the voters has, because it catches up or has a forked log.';
+  return new GrapevineError('UNAVAILABLE', `${found} It cannot tell yet which messages the work queues need.`);
 }

@@ -17,7 +17,7 @@ export interface UnfinishedWork {
   expire(messages: readonly UnfinishedMessage[]): Promise<boolean>;
   /**
    * Learns of groups that were defined at other nodes, if `isNeeded` was unsure. Resolves with whether more can be erased now, and rejects
-   * if too few nodes respond.
+   * if too few nodes respond or this one stays behind them.
    */
   catchUp?(): Promise<boolean>;
 }
