@@ -23,7 +23,7 @@ test('the count of a long backlog is reused for a while, but not once it is shor
   assert.equal(await depthAfterSettling(1_000), 20_000);
   clock.advance(2_000);
   assert.equal(await depthAfterSettling(2_000), 18_000);
-  state.apply(state.replayRecord({ epoch: 1, counter: 1 }, first(500)));
+  for (const record of state.replayRecords({ epoch: 1, counter: 1 }, first(500))) state.apply(record);
   assert.equal((await depths.of(state)).depth, 18_500);
   assert.equal(await depthAfterSettling(19_000), 1_000);
 });

@@ -77,7 +77,7 @@ describe('the figures of the groups of a node', () => {
     assert.equal(await unsettled(), 1);
     settleUpTo(7);
     assert.equal(await unsettled(), 0);
-    jobs.apply(jobs.replayRecord(token, [{ origin: origin.id, ranges: [[0, 2]] }]));
+    for (const record of jobs.replayRecords(token, [{ origin: origin.id, ranges: [[0, 2]] }])) jobs.apply(record);
     assert.equal(await unsettled(), 2);
   });
 

@@ -41,6 +41,12 @@ describe('the messages of a group', () => {
     assert.equal(positions.at(-1)?.key, 'k');
   });
 
+  it('cover no settled message, which a replay may want once more', () => {
+    const settledUntil = ({ origin, seq }) => (origin === a.id && seq >= 1 && seq <= 3 ? 4 : seq);
+    const { positions } = messages.read(['jobs'], new Map(), 3, settledUntil);
+    assert.deepEqual(rangesOf(positions), ['a 0-0', 'a 4-6', 'b 0-1']);
+  });
+
   it('are the same when they are read in parts', () => {
     const all = messages.read(['jobs', 'more'], new Map(), 100, ({ seq }) => seq).positions;
     const parts: Position[] = [];
@@ -73,8 +79,8 @@ describe('the messages of a group', () => {
     );
     const { positions } = reader.read(['jobs'], new Map(), 100, settledUntil);
     assert.deepEqual(
-      positions.map(({ seq }) => seq),
-      open.flatMap((seq) => [seq, seq]),
+      positions.map(({ from, seq }) => `${from}-${seq}`),
+      open.flatMap((seq) => [`${seq}-${seq}`, `${seq}-${seq}`]),
     );
     assert.ok(asked < 3_000, `${asked} of 4,000 messages were read`);
   });

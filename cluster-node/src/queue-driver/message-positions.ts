@@ -69,14 +69,11 @@ export class MessagePositions implements MessageReader {
     if (start === undefined) return { positions, reached: after };
     /** For each log, the entry after the last message of the topics. */
     const next = new Map<string, number>();
-    for (const message of walkUnsettled(this.#reader, topics, start, settledUntil)) {
-      const { origin, seq } = message;
-      if (isUnread(message)) {
-        if (positions.length === limit) return { positions, reached: this.#reached(after, positions, message) };
-        const position = this.#positionOf(topics, message, next.get(origin));
-        if (position !== undefined) positions.push(position);
-      }
-      next.set(origin, seq + 1);
+    for (const message of walkUnsettled(this.#reader, topics, start, settledUntil, next)) {
+      if (!isUnread(message)) continue;
+      if (positions.length === limit) return { positions, reached: this.#reached(after, positions, message) };
+      const position = this.#positionOf(topics, message, next.get(message.origin));
+      if (position !== undefined) positions.push(position);
     }
     this.#recent.follow(topics, sizes, next);
     return { positions, reached: sizes };

@@ -13,12 +13,16 @@ const maxSettled = 512;
 /** Returns the sequence number of the first entry of a log, from a place on, that a group may not have settled. */
 export type SettledUntil = (place: Place) => number;
 
-/** Like `walkTopics`, without the messages that are settled. Skips long stretches of them, such as those after a job that waits for a year. */
+/**
+ * Like `walkTopics`, without the messages that are settled. Skips long stretches of them, such as those after a job that waits for a year.
+ * `next` gets the entry after the previous message of each log, settled or not; it lacks the logs for which that is not known.
+ */
 export function* walkUnsettled(
   reader: KeyValueReader,
   topics: readonly string[],
   after: TopicPlace,
   settledUntil: SettledUntil,
+  next = new Map<string, number>(),
 ): Generator<PostedMessage> {
   for (let start: TopicPlace | undefined = after; start !== undefined; ) {
     let settled = 0;
@@ -29,8 +33,10 @@ export function* walkUnsettled(
         yield message;
       } else if (++settled === maxSettled) {
         last = message;
+        next.clear();
         break;
       }
+      next.set(message.origin, message.seq + 1);
     }
     start = last && nextUnsettled(reader, last, settledUntil);
   }

@@ -13,18 +13,11 @@ import {
   type Place,
   type Token,
 } from './records.ts';
+import { Replays } from './replays.ts';
 
 const usualAttempts = 5;
 /** Below this number of entries, settled ones are not worth removing. */
 const smallMap = 64;
-
-/** Messages that have to be settled once more. */
-interface Replay {
-  readonly token: Token;
-  readonly places: PlaceSet;
-  /** Settled since. */
-  readonly settled: PlaceSet;
-}
 
 /** What a record says about a message. */
 interface Known<Item extends Place> {
@@ -45,7 +38,7 @@ export class GroupState {
   readonly #settled = new PlaceSet();
   readonly #failures = new PlaceMap<Known<Failure>>();
   readonly #holds = new PlaceMap<Known<Hold>>();
-  #replay: Replay = newReplay(noReplay);
+  readonly #replays = new Replays();
   readonly #replaced = new Map<string, number>();
   #pruneAt = smallMap;
   /** Records that were applied. */
@@ -80,7 +73,8 @@ export class GroupState {
 
   /** Whether the log says something about its messages, which depends on its topics and their order. */
   get hasProgress(): boolean {
-    return this.#settled.ranges().length + this.#failures.size + this.#holds.size > 0;
+    const counts = ({ item }: Known<Place>): boolean => (this.failure(item) ?? this.hold(item)) !== undefined;
+    return this.#settledWithout([]).length > 0 || [...this.#failures.values(), ...this.#holds.values()].some(counts);
   }
 
   /** Records since the last checkpoint. */
@@ -90,7 +84,7 @@ export class GroupState {
 
   /** The last replay; `noReplay` if there was none. */
   get replay(): Token {
-    return this.#replay.token;
+    return this.#replays.last;
   }
 
   apply(record: GroupRecord): void {
@@ -101,7 +95,7 @@ export class GroupState {
         break;
       case 'settle':
         this.#settled.add(record.settled);
-        this.#replayOf(record.replay)?.settled.add(record.settled);
+        this.#replays.settle(record.replay, record.settled);
         break;
       case 'retry':
         for (const item of record.failures)
@@ -111,7 +105,7 @@ export class GroupState {
         for (const item of record.holds) this.#note(this.#holds, { item, replay: record.replay }, compareHolds);
         break;
       case 'replay':
-        this.#replayOf(record.token)?.places.add(record.places);
+        this.#replays.add(record.token, record.places);
         break;
       case 'checkpoint':
         this.#summarized = this.#records;
@@ -122,7 +116,7 @@ export class GroupState {
   }
 
   isSettled(place: Place): boolean {
-    return this.#settled.has(place) && (!this.#replay.places.has(place) || this.#replay.settled.has(place));
+    return this.#settled.has(place) && !this.#replays.isUnsettled(place);
   }
 
   /** Returns the first entry of a log, from a place on, that is not settled. */
@@ -130,14 +124,14 @@ export class GroupState {
     const { origin, seq } = place;
     if (!this.isSettled(place)) return seq;
     const end = this.#settled.endAt(place);
-    const again = this.#unsettledReplays().find((log) => log.origin === origin)?.ranges ?? [];
+    const again = this.#replays.unsettled().find((log) => log.origin === origin)?.ranges ?? [];
     return Math.min(end, ...again.flatMap(([from]) => (from > seq ? [from] : [])));
   }
 
   /** For each log, a number of first entries in which everything is settled. */
   floor(): Vector {
     const floor = new Map(this.#settled.floor());
-    for (const { origin, ranges } of this.#unsettledReplays()) {
+    for (const { origin, ranges } of this.#replays.unsettled()) {
       const first = ranges[0]?.[0];
       if (first !== undefined) floor.set(origin, Math.min(first, floor.get(origin) ?? 0));
     }
@@ -147,7 +141,7 @@ export class GroupState {
   /** The last failed attempt. Those from before a replay do not count. */
   failure(place: Place): Failure | undefined {
     const known = this.#failures.get(place);
-    const isOutdated = known !== undefined && this.#isReplayedAfter(place, known.replay);
+    const isOutdated = known !== undefined && this.#replays.includesAfter(place, known.replay);
     return isOutdated ? undefined : known?.item;
   }
 
@@ -161,7 +155,7 @@ export class GroupState {
   /** The lease that an owner wrote down, unless that attempt has ended since. */
   hold(place: Place): Hold | undefined {
     const known = this.#holds.get(place);
-    if (known === undefined || (this.#settled.has(place) && this.#isReplayedAfter(place, known.replay)))
+    if (known === undefined || (this.#settled.has(place) && this.#replays.includesAfter(place, known.replay)))
       return undefined;
     const failed = this.#failures.get(place);
     const hasEnded =
@@ -178,39 +172,34 @@ export class GroupState {
   summary(): readonly GroupRecord[] {
     this.#prune();
     const { group } = this;
-    const { token, places, settled } = this.#replay;
     const records: readonly GroupRecord[] = [
       ...(this.#defined === undefined ? [] : [{ kind: 'define', group, ...this.#defined } as const]),
       { kind: 'settle', group, replay: noReplay, settled: this.#settled.ranges() },
-      { kind: 'replay', group, token, places: places.ranges() },
-      { kind: 'settle', group, replay: token, settled: settled.ranges() },
+      ...this.#replays.all().flatMap(({ token, places, settled }): GroupRecord[] => [
+        { kind: 'settle', group, replay: token, settled: settled.ranges() },
+        { kind: 'replay', group, token, places: places.ranges() },
+      ]),
       ...byReplay(this.#failures).map(([replay, failures]) => ({ kind: 'retry', group, replay, failures }) as const),
       ...byReplay(this.#holds).map(([replay, holds]) => ({ kind: 'hold', group, replay, holds }) as const),
     ];
     return records.filter((record) => !isVoid(record));
   }
 
-  /** Returns the record that makes messages unsettled again, besides those that an earlier replay has left. */
-  replayRecord(token: Token, places: readonly LogRanges[]): GroupRecord {
-    const all = new PlaceSet();
-    all.add(places);
-    all.add(this.#unsettledReplays());
-    return { kind: 'replay', group: this.group, token, places: all.ranges() };
+  /**
+   * Returns the records that make messages unsettled again, to be written in this order. The replay also includes all other settled
+   * messages, and settles these at once: earlier replays are then needed only for what is left of them.
+   */
+  replayRecords(token: Token, places: readonly LogRanges[]): GroupRecord[] {
+    const { group } = this;
+    const settled = this.#settledWithout(places);
+    return [
+      { kind: 'settle', group, replay: token, settled },
+      { kind: 'replay', group, token, places: new PlaceSet([...places, ...settled]).ranges() },
+    ];
   }
 
-  #isReplayedAfter(place: Place, replay: Token): boolean {
-    return compareTokens(replay, this.#replay.token) < 0 && this.#replay.places.has(place);
-  }
-
-  #unsettledReplays(): LogRanges[] {
-    return this.#replay.places.without(this.#replay.settled);
-  }
-
-  /** The replay with this token, unless there is a later one. */
-  #replayOf(token: Token): Replay | undefined {
-    const order = compareTokens(token, this.#replay.token);
-    if (order > 0) this.#replay = newReplay(token);
-    return order < 0 ? undefined : this.#replay;
+  #settledWithout(places: readonly LogRanges[]): LogRanges[] {
+    return this.#settled.without(new PlaceSet([...places, ...this.#replays.unsettled()]));
   }
 
   #note<Item extends Place>(
@@ -235,10 +224,6 @@ export class GroupState {
       for (const { item } of [...all.values()]) if (this.isSettled(item)) all.delete(item);
     }
   }
-}
-
-function newReplay(token: Token): Replay {
-  return { token, places: new PlaceSet(), settled: new PlaceSet() };
 }
 
 function byReplay<Item extends Place>(all: PlaceMap<Known<Item>>): (readonly [Token, readonly Item[]])[] {

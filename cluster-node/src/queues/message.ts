@@ -19,7 +19,7 @@ export interface Position extends Place {
   readonly repetition?: Repetition | undefined;
   /**
    * The first entry after the previous message of the group in the same log. Settling the message also covers the entries in
-   * between, which do not concern the group, so that settled messages form few ranges.
+   * between, which do not concern the group, so that settled messages form few ranges. They must not include settled messages, which a replay may want once more.
    */
   readonly from: number;
   /** The message cannot be read until it is repaired, so only its place is known. */

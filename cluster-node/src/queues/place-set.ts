@@ -6,6 +6,10 @@ import type { LogRanges, Place } from './records.ts';
 export class PlaceSet {
   readonly #logs = new Map<string, RangeSet>();
 
+  constructor(ranges: readonly LogRanges[] = []) {
+    this.add(ranges);
+  }
+
   has({ origin, seq }: Place): boolean {
     return this.#logs.get(origin)?.has(seq) === true;
   }

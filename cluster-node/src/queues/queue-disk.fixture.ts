@@ -97,13 +97,8 @@ export class QueueDisk implements MessageReader {
   nextRunMs = nextRunMs;
 
   before(wallMs: number): Vector {
-    const isLater = (entry: SimEntry): boolean => entry.kind === 'message' && entry.hlc >= BigInt(wallMs) << 16n;
-    return new Map(
-      Array.from(this.#logs, ([origin, log]) => {
-        const first = log.findIndex(isLater);
-        return [origin, first === -1 ? log.length : first];
-      }),
-    );
+    const isEarlier = (entry: SimEntry): boolean => entry.kind === 'message' && entry.hlc < BigInt(wallMs) << 16n;
+    return new Map(Array.from(this.#logs, ([origin, log]) => [origin, log.findLastIndex(isEarlier) + 1]));
   }
 
   find(topics: readonly string[], { origin, seq }: Place): Position | undefined {

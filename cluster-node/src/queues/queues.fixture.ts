@@ -113,7 +113,11 @@ export class SingleNode {
   }
 
   step(event: QueueEvent): void {
-    for (const effect of this.queues.step(event, this.now)) {
+    this.carryOut(this.queues.step(event, this.now));
+  }
+
+  carryOut(effects: readonly QueueEffect[]): void {
+    for (const effect of effects) {
       if (effect.type === 'write') {
         if (this.refusals > 0) {
           this.refusals--;

@@ -322,7 +322,7 @@ export class Queues {
       const records: GroupRecord[] = [{ kind: 'define', group, token: this.#nextToken(tenure), rules }];
       // What the removed group has settled does not matter to the new one.
       const replay = isRemoved ? this.#nextToken(tenure) : noReplay;
-      if (isRemoved) records.push(state.replayRecord(replay, this.#publishedSince(0)));
+      if (isRemoved) records.push(...state.replayRecords(replay, this.#publishedSince(0)));
       const skips = skipBeforeMs !== undefined && isNew;
       if (skips) {
         const before = this.#ports.reader.before(skipBeforeMs);
@@ -363,8 +363,8 @@ export class Queues {
         this.#refuse(ticket, 'no-group');
         return;
       }
-      const record = queue.state.replayRecord(this.#nextToken(tenure), this.#publishedSince(fromMs));
-      this.#writeGroup(tenure, queue.state, [record], [], (confirmation, now) => {
+      const records = queue.state.replayRecords(this.#nextToken(tenure), this.#publishedSince(fromMs));
+      this.#writeGroup(tenure, queue.state, records, [], (confirmation, now) => {
         if (confirmation === 'held') {
           tenure.queues.get(group)?.readAgain(now);
           this.#grew(group);

@@ -101,7 +101,7 @@ export type GroupRecord =
     }
   | { readonly kind: 'retry'; readonly group: string; readonly replay: Token; readonly failures: readonly Failure[] }
   | { readonly kind: 'hold'; readonly group: string; readonly replay: Token; readonly holds: readonly Hold[] }
-  /** Everything in `places` has to be settled once more. The latest replay counts, so it includes what is left of earlier ones. */
+  /** Everything in `places` has to be settled once more. Only settlements that name this replay or a later one count for it. */
   | { readonly kind: 'replay'; readonly group: string; readonly token: Token; readonly places: readonly LogRanges[] }
   /** A majority of the voters has written down once more what the records before these positions say, so those are obsolete. */
   | { readonly kind: 'checkpoint'; readonly group: string; readonly replaces: Vector };
