@@ -22,6 +22,7 @@ import { readProcessStat } from './process-stat.ts';
 import { recordProcesses, remainingProcesses, removeProcessRecord } from './run-record.ts';
 import { makeMissingSecrets } from './secrets.ts';
 import { type SlowStart, Supervisor } from './supervisor.ts';
+import { noteVoters } from './voter-change.ts';
 
 export interface LocalClusterOptions {
   readonly nodes: number;
@@ -84,6 +85,7 @@ export async function runLocalCluster(
     await waitForPredecessor(dataDir, host, observer);
     await requireFreePorts(plan.stages.flat().flatMap(({ ports }) => ports));
     await makeMissingSecrets(secretsDir(dataDir), systemRandom);
+    noteVoters(dataDir, plan.voters);
     await supervise(plan, options, observer, stop);
   } finally {
     await unlock();

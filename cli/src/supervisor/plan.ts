@@ -34,6 +34,8 @@ export interface ProcessPlan {
 export interface ClusterPlan {
   readonly gateway: string;
   readonly admin: string;
+  /** The nodes that vote on the owners of work queues. */
+  readonly voters: readonly string[];
   /** Started in this order and stopped in reverse, so that a layer stops before the layer that it calls. */
   readonly stages: readonly (readonly ProcessPlan[])[];
 }
@@ -130,7 +132,7 @@ export function planCluster({ nodes, basePort, dataDir, config }: PlanOptions): 
     ...planClient('bridge', config.bridge.routes, bridgeOffset),
   ];
   const stages = [nodePlans, [web, mobile, service], [gateway], ...(clients.length === 0 ? [] : [clients])];
-  return { gateway: gateway.http, admin, stages };
+  return { gateway: gateway.http, admin, voters: votersAmong(numbers, config), stages };
 }
 
 /** Returns the numbers of the nodes whose folders are among `names`, the entries of a cluster's data folder. */
@@ -177,9 +179,7 @@ function planNode(number: number, numbers: readonly number[], context: NodeConte
       GRAPEVINE_NODE__UDP_PORT: setting(udpPort),
       GRAPEVINE_NODE__DATA_DIR: setting(`${dataDir}/${name}`),
       GRAPEVINE_NODE__SEEDS: setting(numbers.filter((other) => other !== number).map(gossipAt)),
-      GRAPEVINE_NODE__QUEUES__VOTERS: setting(
-        config.node.queues.voters.length > 0 ? config.node.queues.voters : chooseVoters(numbers.map(nameOfNode)),
-      ),
+      GRAPEVINE_NODE__QUEUES__VOTERS: setting(votersAmong(numbers, config)),
     },
     ports: [
       { protocol: 'tcp', host: config.node.host, port: httpPort, use: name },
@@ -189,6 +189,10 @@ function planNode(number: number, numbers: readonly number[], context: NodeConte
     udp: gossipAt(number),
     readiness: `${http}/readyz`,
   };
+}
+
+function votersAmong(numbers: readonly number[], { node: { queues } }: Config): readonly string[] {
+  return queues.voters.length > 0 ? queues.voters : chooseVoters(numbers.map(nameOfNode));
 }
 
 function nameOfNode(number: number): string {

@@ -43,13 +43,13 @@ export class VoterFitness {
     return !this.#failingSinceMs.has(voter) && this.#doubts.get(voter)?.includes(voter) === true;
   }
 
-  /** `canStore`: whether this node can write to its disk and gets the messages of the others. */
-  ownDoubts(canStore: boolean, nowMs: number): Doubts {
+  /** `isAble`: whether this node is a voter, can write to its disk and gets the messages of the others. */
+  ownDoubts(isAble: boolean, nowMs: number): Doubts {
     const unreachable = this.#voters.filter(
       (voter) => nowMs >= (this.#failingSinceMs.get(voter) ?? nowMs) + patienceMs,
     );
     const isCutOff = this.#voters.length - unreachable.length < majorityOf(this.#voters.length);
-    return canStore && !isCutOff ? unreachable : [this.#name, ...unreachable];
+    return isAble && !isCutOff ? unreachable : [this.#name, ...unreachable];
   }
 
   /** Returns those of the running voters that neither doubt themselves nor are doubted by all others. `own`: the doubts of this node. */

@@ -7,12 +7,12 @@ import { Voters } from './voters.ts';
 const vote = { requestId: 0, agreed: [], vector: new Map(), isRecovering: false, doubts: [] };
 
 /** The voters as `node-1` sees them. The other one responds with `response`. */
-function votersWith(response) {
+function votersWith(response, names = ['node-1', 'node-2']) {
   const other = { member: record(2), questions: 0 };
   let timeMs = 0;
   const voters = new Voters({
     name: 'node-1',
-    voters: ['node-1', 'node-2'],
+    voters: names,
     members: () => [record(1), other.member],
     isRecovering: () => false,
     canWrite: () => true,
@@ -44,6 +44,10 @@ test('a voter whose release has no work queues is asked only every ten seconds',
   const { other, availableAt } = votersWith(undefined);
   for (const nowMs of [500, 700, 10_400, 10_500, 10_700]) assert.deepEqual(await availableAt(nowMs), ['node-1']);
   assert.equal(other.questions, 2);
+});
+
+test('a node that is no voter any more says so to those that still have the old list', () => {
+  assert.deepEqual(votersWith(vote, ['node-2']).voters.doubts(), ['node-1']);
 });
 
 test('a voter that gets votes, but no gossip from a majority, tells the others to take its groups', async () => {

@@ -118,11 +118,12 @@ export class Voters {
 
   /** The voters that this node considers unfit to own groups. */
   doubts(): Doubts {
-    const { voters, canWrite, clock } = this.#parts;
+    const { name, voters, canWrite, clock } = this.#parts;
     // Votes use HTTP, and may continue while a firewall keeps out the messages of the others.
     const dead = this.others().filter(({ state }) => state === 'dead');
     const hearsMajority = voters.length - dead.length >= majorityOf(voters.length);
-    return this.#fitness.ownDoubts(canWrite() && hearsMajority, clock.monotonicMs());
+    // While the list changes, other nodes can still have this one in theirs.
+    return this.#fitness.ownDoubts(voters.includes(name) && canWrite() && hearsMajority, clock.monotonicMs());
   }
 
   /** A voter that is about to stop should own nothing any more. */
@@ -153,7 +154,7 @@ export class Voters {
   #explain(voter: string): string {
     if (voter !== this.#parts.name) {
       return this.#fitness.doubtsItself(voter)
-        ? `${voter} cannot write to its disk or reach the others`
+        ? `${voter} cannot write to its disk or reach the others, or is not in its own list of voters`
         : `${voter} cannot be reached`;
     }
     return this.#parts.canWrite() ? `${voter} is cut off from the others` : `${voter} cannot write to its disk`;
