@@ -8,7 +8,8 @@ test('dead letters that arrive during a redrive are counted correctly', async ()
   const jobs = ['a', 'b', 'c'].map((id) => ({ receipt: id, message: { id, key: null, headers: {} } }));
   const depths = [1, 2];
   const queues = {
-    inspect: async () => ({ depth: depths.shift(), maxAttempts: 1_000 }),
+    inspect: async (_caller, group) =>
+      group === 'jobs' ? { topics: ['jobs'] } : { depth: depths.shift(), maxAttempts: 1_000 },
     lease: async () => ({ jobs }),
     settle: async () => {},
   };
@@ -16,10 +17,28 @@ test('dead letters that arrive during a redrive are counted correctly', async ()
   assert.deepEqual(result, { redriven: 3, refused: [], remaining: 2 });
 });
 
+test('a letter stays if its group does not read its topic any more', async () => {
+  const jobs = ['old', 'new'].map((id) => ({
+    receipt: id,
+    attempt: 1,
+    message: { id, key: null, headers: { 'grapevine-dead-topic': id } },
+  }));
+  const [published, outcomes] = [[], []];
+  const queues = {
+    inspect: async () => ({ depth: 1, maxAttempts: 1_000, topics: ['new'] }),
+    lease: async () => ({ jobs }),
+    settle: async (_caller, _group, { settlements }) => outcomes.push(...settlements.map(({ outcome }) => outcome)),
+  };
+  const publish = async (_caller, { messages }) => published.push(...messages.map(({ topic }) => topic));
+  const { refused } = await redrive({ queues, publish }, ada, 'jobs');
+  assert.deepEqual([published, outcomes], [['new'], ['retry', 'done']]);
+  assert.match(refused[0].detail, /does not read the topic old/);
+});
+
 test('a letter that was often refused can be repeated some seconds later', async () => {
   const settled = [];
   const queues = {
-    inspect: async () => ({ depth: 1, maxAttempts: 1_000 }),
+    inspect: async () => ({ depth: 1, maxAttempts: 1_000, topics: ['jobs'] }),
     lease: async () => ({ jobs: [{ receipt: 'a', attempt: 20, message: { id: 'a', key: null, headers: {} } }] }),
     settle: async (_caller, _group, { settlements }) => settled.push(...settlements),
   };

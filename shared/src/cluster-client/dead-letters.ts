@@ -1,6 +1,6 @@
 import { limits } from '../contracts/limits.ts';
 import type { DraftInput, Message } from '../contracts/node-api.ts';
-import type { Job, ListPart, SettleRequestInput } from '../contracts/queue-api.ts';
+import type { GroupReport, Job, ListPart, SettleRequestInput } from '../contracts/queue-api.ts';
 import {
   deadLetterHeaders,
   deadLetterTopic,
@@ -75,7 +75,7 @@ export async function listDeadLetters(
 /**
  * Publishes the oldest dead letters of a group to their topics once more, for this group only, at most `limits.leasedJobs`. Repeat it until
  * none are left. After an interruption, the same caller publishes none of them twice. Throws `FORBIDDEN` if the caller may not publish or
- * work on the dead letters.
+ * work on the group and its dead letters, and `NO_GROUP` if it was removed.
  */
 export async function redrive(cluster: Cluster, caller: Caller, group: string): Promise<Redrive> {
   requireScope(caller.identity, 'messages:write');
@@ -83,11 +83,12 @@ export async function redrive(cluster: Cluster, caller: Caller, group: string): 
   const dead = deadLetterTopic(group);
   const { depth, maxAttempts } = await queues.inspect(caller, dead, { limit: 1 });
   if (depth === 0) return { redriven: 0, refused: [], remaining: 0 };
+  const { topics } = await queues.inspect(caller, group, { limit: 1 });
   // Letters that are refused a few times would otherwise move to a dead-letter topic of their own.
   if (maxAttempts < limits.attempts) await queues.define(caller, dead, { maxAttempts: limits.attempts });
   const { jobs } = await queues.lease(caller, dead, { count: limits.leasedJobs });
   if (jobs.length === 0) return { redriven: 0, refused: [], remaining: depth };
-  const refusals = await publishAll(cluster, caller, group, jobs);
+  const refusals = await publishAll(cluster, caller, { group, topics }, jobs);
   const settlements = jobs.map(({ receipt, attempt }, i): SettleRequestInput['settlements'][number] => {
     const reason = refusals[i]?.message.slice(0, limits.failureReason);
     if (reason === undefined) return { outcome: 'done', receipt };
@@ -108,10 +109,14 @@ export async function redrive(cluster: Cluster, caller: Caller, group: string): 
 async function publishAll(
   cluster: Cluster,
   caller: Caller,
-  group: string,
+  { group, topics }: Pick<GroupReport, 'group' | 'topics'>,
   jobs: readonly Job[],
 ): Promise<readonly (GrapevineError | undefined)[]> {
   const publish = async (messages: readonly DraftInput[]): Promise<GrapevineError | undefined> => {
+    const unread = messages.find(({ topic }) => !topics.includes(topic))?.topic;
+    if (unread !== undefined) {
+      return new GrapevineError('INVALID_ARGUMENT', `The group ${group} does not read the topic ${unread} any more.`);
+    }
     try {
       await cluster.publish(caller, { messages }, deadLetterTopic(group));
       return undefined;
