@@ -4,7 +4,7 @@ import type { Duplex, Readable } from 'node:stream';
 import type { ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
 import type { Identity } from '@grapevine/shared/identity/identity.ts';
 import type { ApiKey } from './auth/credentials.ts';
-import type { Credential, StreamWatch } from './auth/stream-watch.ts';
+import type { Credential, StreamWatch, WatchedStream } from './auth/stream-watch.ts';
 import type { CacheVerdict } from './cache-status.ts';
 import type { Route } from './routes/route.ts';
 import type { UpstreamResponse } from './upstream-response.ts';
@@ -74,8 +74,8 @@ export class RequestContext {
     this.generation?.leave();
   }
 
-  /** Marks the response as a stream that `endStream` ends. The caller's credential is checked until it has ended. */
-  beginStream(endStream: () => void): void {
+  /** Marks the response as a stream, or the request as a long poll, that `endStream` ends. The caller's credential is checked until it has ended. */
+  beginStream(endStream: WatchedStream['endStream']): void {
     this.endStream = endStream;
     if (this.isStopping) setImmediate(endStream);
     const { credential, identity, streams } = this;

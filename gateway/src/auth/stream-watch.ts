@@ -12,14 +12,15 @@ export interface WatchedStream {
   readonly credential: Credential;
   /** The caller when the stream began. */
   readonly identity: Identity;
-  readonly endStream: () => void;
+  /** `refusal`: the error that a new request with the credential would get, unless it has only lost a scope. */
+  readonly endStream: (refusal?: GrapevineError) => void;
 }
 
 /** Milliseconds between two checks of all streams. A stream can outlive its credential by this much. */
 const checkIntervalMs = 1_000;
 
 /**
- * Ends streams and WebSockets when their caller's credential becomes invalid (it expired, was revoked, or its key was
+ * Ends streams, long polls and WebSockets when their caller's credential becomes invalid (it expired, was revoked, or its key was
  * removed) or loses a scope. Other requests are short, so checking them once is enough.
  */
 export class StreamWatch {
@@ -46,23 +47,20 @@ export class StreamWatch {
   }
 
   async #checkAll(): Promise<void> {
-    await Promise.all(
-      Array.from(this.#open, async (stream) => {
-        if (!(await this.#isValid(stream))) stream.endStream();
-      }),
-    );
+    await Promise.all(Array.from(this.#open, (stream) => this.#check(stream)));
   }
 
   /** Only a rejection makes a credential invalid. When the keys cannot be looked up, it stays valid. */
-  async #isValid({ credential, identity }: WatchedStream): Promise<boolean> {
+  async #check({ credential, identity, endStream }: WatchedStream): Promise<void> {
     try {
       const current =
         'apiKey' in credential
           ? this.#apiKeys.verify(credential.apiKey).identity
           : await this.#tokens.verify(credential.token);
-      return identity.scopes.every((scope) => includesScope(current.scopes, scope));
+      if (!identity.scopes.every((scope) => includesScope(current.scopes, scope))) endStream();
     } catch (error) {
-      return !(error instanceof GrapevineError && (error.code === 'UNAUTHENTICATED' || error.code === 'REVOKED'));
+      if (error instanceof GrapevineError && (error.code === 'UNAUTHENTICATED' || error.code === 'REVOKED'))
+        endStream(error);
     }
   }
 }

@@ -75,6 +75,10 @@ interface OpenUpload {
   checks: number;
 }
 
+function isCall({ request }: OpenUpload): boolean {
+  return rpcProtocolOf(request.headers) !== undefined;
+}
+
 class Connection {
   readonly socket: Socket;
   readonly uploads = new Set<OpenUpload>();
@@ -83,6 +87,9 @@ class Connection {
   controlFrames = 0;
   /** Checks since its last request ended. */
   idleChecks = 0;
+  /** Checks with an open call since the client last responded to a PING. */
+  silentChecks = 0;
+  isPinged = false;
 
   constructor(socket: Socket) {
     this.socket = socket;
@@ -206,6 +213,24 @@ export class Http2Connections {
       connection.controlFrames = Math.max(0, connection.controlFrames - allowedFrames);
       if (connection.openStreams === 0 && ++connection.idleChecks * intervalMs > keepAliveTimeout) session.close();
       for (const upload of connection.uploads) this.#checkUpload(upload, requestTimeout, intervalMs);
+      this.#checkCalls(session, connection, requestTimeout / intervalMs);
+    }
+  }
+
+  /**
+   * The client of a call may send messages for any time, so only a PING shows that it has stalled, for example behind a proxy that keeps the
+   * connection open. A stream of jobs would otherwise use up their attempts. `timeoutChecks`: the timeout as a number of checks.
+   */
+  #checkCalls(session: ServerHttp2Session, connection: Connection, timeoutChecks: number): void {
+    if (session.closed || session.destroyed || !connection.uploads.values().some(isCall)) return;
+    connection.silentChecks++;
+    if (connection.isPinged) {
+      if (connection.silentChecks > timeoutChecks) connection.socket.destroy();
+    } else if (connection.silentChecks >= timeoutChecks / 3) {
+      connection.isPinged = session.ping(() => {
+        connection.isPinged = false;
+        connection.silentChecks = 0;
+      });
     }
   }
 
@@ -220,8 +245,7 @@ export class Http2Connections {
       if (ms <= discardMs) return;
       if (stream.writableEnded) stream.close();
       else stream.end();
-    } else if (ms > requestTimeout && rpcProtocolOf(request.headers) === undefined) {
-      // The client of a call may send messages for any time.
+    } else if (ms > requestTimeout && !isCall(upload)) {
       const message = 'The request did not arrive completely within the time allowed.';
       this.#onError(new GrapevineError('REQUEST_TIMEOUT', message), request, response);
     }

@@ -17,6 +17,7 @@ const graceMs = 1_000;
 
 /** Forwards the response to a call. If it must end early, the client learns that it can continue elsewhere. */
 export class CallStream implements ResponseReader {
+  readonly #body: ResponseStream;
   readonly #response: EdgeResponse;
   readonly #protocol: RpcProtocol;
   readonly #context: RequestContext;
@@ -24,6 +25,7 @@ export class CallStream implements ResponseReader {
   #hasEnded = false;
 
   constructor(body: ResponseStream, response: EdgeResponse, protocol: RpcProtocol, context: RequestContext) {
+    this.#body = body;
     this.#response = response;
     this.#protocol = protocol;
     this.#context = context;
@@ -64,6 +66,8 @@ export class CallStream implements ResponseReader {
   #endWith(error: GrapevineError): void {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
+    // The client may keep its side open. The upstream would go on to serve it, for example with jobs that never arrive.
+    this.#body.cancel();
     if (!this.#boundary.reached) this.#response.destroy();
     else if (this.#protocol === 'grpc') this.#response.endWithTrailers(grpcTrailers(error, this.#context));
     else this.#response.end(lastMessage(this.#protocol, error, this.#context));

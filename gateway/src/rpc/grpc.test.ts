@@ -1,10 +1,13 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { connect, createServer } from 'node:net';
 import { after, before, test } from 'node:test';
 import { partialFailureHeader } from '@grapevine/shared/contracts/headers.ts';
 import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { status } from '@grpc/grpc-js';
-import { EchoClient, type EchoServer, startEchoServer, trailersOf } from '../testing/echo-calls.ts';
+import { EchoClient, type EchoServer, echoMethod, startEchoServer, trailersOf } from '../testing/echo-calls.ts';
+import { Http2Client } from '../testing/http2-client.ts';
 import { type RunningGateway, startRunningGateway } from '../testing/running-gateway.ts';
 
 const scopes = { read: 'messages:read', write: 'messages:write' };
@@ -203,6 +206,62 @@ test('when the gateway stops, calls end with a status that lets clients continue
   assert.equal((await call.status).code, status.UNAVAILABLE);
   await stopped;
   other.close();
+});
+
+test('a call that the gateway ends is cancelled at the upstream, although its client keeps sending', async (t) => {
+  const own = await startRunningGateway({
+    upstreams: { rpc: [upstream.url] },
+    routes: [{ name: 'rpc', path: '/test.Echo/**', upstream: 'rpc', engine: 'http2', scopes }],
+  });
+  const http2 = new Http2Client(own.url, { authorization: `Bearer ${await own.token({ expiresIn: 60 })}` });
+  t.after(() => own.stop());
+  const received = [];
+  upstream.respondWith((call) => {
+    call.write(Buffer.from('begun'));
+    call.on('data', (message) => received.push(String(message)));
+  });
+  const before = upstream.cancelled();
+  const stream = http2.open(echoMethod, { ':method': 'POST', 'content-type': 'application/grpc' });
+  await once(stream, 'data');
+  own.clock.advance(3_600_000);
+  await once(stream, 'trailers');
+  stream.write(Buffer.from([0, 0, 0, 0, 4, ...Buffer.from('late')]));
+  await until('the upstream knows', () => upstream.cancelled() === before + 1);
+  http2.close();
+  assert.deepEqual(received, []);
+});
+
+test('a call whose client has stalled is cancelled at the upstream', async (t) => {
+  const own = await startRunningGateway({
+    upstreams: { rpc: [upstream.url] },
+    routes: [{ name: 'rpc', path: '/test.Echo/**', upstream: 'rpc', engine: 'http2', scopes: 'public' }],
+    requestTimeoutMs: 1_000,
+  });
+  t.after(() => own.stop());
+  const sockets = [];
+  const proxy = createServer((socket) => {
+    const onward = connect(own.port, '127.0.0.1');
+    sockets.push(socket, onward);
+    socket.pipe(onward).pipe(socket);
+  }).listen(0, '127.0.0.1');
+  await once(proxy, 'listening');
+  const clients = [new EchoClient(own.port), new EchoClient(proxy.address().port)];
+  t.after(() => {
+    for (const one of [...clients, proxy]) one.close();
+    for (const socket of sockets) socket.destroy();
+  });
+  upstream.respondWith((call) => {
+    call.write(Buffer.from('begun'));
+    call.on('data', (message) => call.write(message));
+  });
+  const before = upstream.cancelled();
+  const [healthy, stalled] = clients.map((one) => one.call({}));
+  await until('both have begun', () => healthy.messages.length + stalled.messages.length === 2);
+  for (const socket of sockets) socket.unpipe();
+  await until('the upstream knows', () => upstream.cancelled() === before + 1);
+  healthy.stream.write(Buffer.from('still here'));
+  await until('the other call continues', () => healthy.messages.length === 2);
+  healthy.stream.cancel();
 });
 
 test('an upstream that cannot be reached is reported as unavailable', async () => {

@@ -4,6 +4,7 @@ import { apiKeyPrefix } from '@grapevine/shared/identity/api-key.ts';
 import type { Identity } from '@grapevine/shared/identity/identity.ts';
 import type { ApiKeyVerifier } from '../auth/api-keys.ts';
 import { offeredBearer } from '../auth/bearer-subprotocol.ts';
+import { challenge } from '../auth/challenge.ts';
 import type { Credential, StreamWatch } from '../auth/stream-watch.ts';
 import type { TokenVerifier } from '../auth/token-verifier.ts';
 import type { Step } from '../request-context.ts';
@@ -79,10 +80,4 @@ function bearer(text: string): Credential {
 
 function unauthenticated(detail: string): GrapevineError {
   return new GrapevineError('UNAUTHENTICATED', detail);
-}
-
-/** RFC 6750 section 3: no error code if the caller sent no credentials. */
-function challenge({ authorization, [apiKeyHeader]: apiKey }: IncomingHttpHeaders): string {
-  if (apiKey !== undefined || /^apikey /i.test(authorization ?? '')) return 'ApiKey realm="grapevine"';
-  return authorization === undefined ? 'Bearer realm="grapevine"' : 'Bearer realm="grapevine", error="invalid_token"';
 }

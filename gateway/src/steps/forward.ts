@@ -4,6 +4,7 @@ import type { Step } from '../request-context.ts';
 import { deliverInterim, deliverResponse } from '../upstreams/deliver-response.ts';
 import { ClientDisconnected } from '../upstreams/failures.ts';
 import type { Forwarder } from '../upstreams/forwarder.ts';
+import { awaitLongPoll } from '../upstreams/long-poll.ts';
 import { readBody } from '../upstreams/request-body.ts';
 import { chargeCost } from '../upstreams/response-cost.ts';
 
@@ -22,11 +23,14 @@ export function forward(forwarder: Forwarder, clock: Clock): Step {
       const body = reading instanceof Promise ? await reading : reading;
       const onInterim = (status: number, headers: IncomingHttpHeaders): void =>
         deliverInterim(status, headers, request, response);
-      const { exchange, response: pending } = forwarder.forward(request, body, onInterim, { startedMs });
+      const forwarding = forwarder.forward(request, body, onInterim, { startedMs });
+      const { exchange } = forwarding;
       context.onFinished.push(() => exchange.cancel());
       context.tried = exchange.tried;
       context.sentMs = clock.monotonicMs();
-      const upstreamResponse = await pending;
+      const upstreamResponse = await (exchange.options.isLongPoll
+        ? awaitLongPoll(request, response, forwarding)
+        : forwarding.response);
       context.responseStartedMs = clock.monotonicMs();
       const charging = chargeCost(upstreamResponse, context);
       if (charging !== undefined) await charging;

@@ -61,10 +61,13 @@ export class Breaker {
     this.#sliceAt(nowMs).refused++;
   }
 
-  /** A request starts. One of the methods below must be called when its result is known. */
-  start(nowMs: number): void {
+  /**
+   * A request starts. One of the methods below must be called when its result is known. A half-open breaker does not wait for that of a long
+   * poll, or a healthy instance would get no other request for as long as the poll lasts.
+   */
+  start(nowMs: number, isLongPoll = false): void {
     this.#sliceAt(nowMs).requests++;
-    if (this.#halfOpenMs !== undefined && nowMs >= this.#halfOpenMs) this.#isTrying = true;
+    if (!isLongPoll && this.state(nowMs) === 'half-open') this.#isTrying = true;
   }
 
   succeed(nowMs: number): void {
@@ -82,7 +85,7 @@ export class Breaker {
 
   /** The client disconnected before there was a result, which proves neither success nor failure. */
   abandon(nowMs: number): void {
-    if (this.state(nowMs) === 'half-open') this.#open(nowMs);
+    if (this.#isTrying) this.#open(nowMs);
   }
 
   /** Closes the breaker and forgets earlier failures. */

@@ -25,6 +25,8 @@ export interface ExchangeOptions {
   readonly deadlineMs: number;
   /** Milliseconds without a response after which a second attempt starts at another instance; never when undefined. */
   readonly hedgeAfterMs: number | undefined;
+  /** Whether the upstream may wait for news before it responds. */
+  readonly isLongPoll: boolean;
   /** Called for interim responses. */
   readonly onInterim: (status: number, headers: IncomingHttpHeaders) => void;
 }

@@ -72,6 +72,7 @@ export class Forwarder {
       idleTimeoutMs: route.config.timeoutMs ?? callMs ?? this.#times.upstreamTimeoutMs,
       deadlineMs: startedMs + Math.min(callMs ?? Infinity, route.config.deadlineMs ?? callMs ?? this.#times.deadlineMs),
       hedgeAfterMs: route.config.hedgeAfterMs,
+      isLongPoll: route.config.longPoll,
       onInterim,
     });
     return { exchange, response: this.#upstreams.group(route.upstream).send(exchange) };

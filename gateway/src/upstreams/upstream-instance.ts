@@ -144,7 +144,7 @@ export class UpstreamInstance implements AttemptOwner {
       this.#breaker.refuse(nowMs);
       return Promise.reject(breakerOpen(this.#options.breaker.resetMs));
     }
-    this.#breaker.start(nowMs);
+    this.#breaker.start(nowMs, exchange.options.isLongPoll);
     this.#inFlight++;
     const attempt = exchange.startAttempt(this, nowMs);
     attempt.outgoing = this.#engines[exchange.engine].send(exchange.requestAt(nowMs), attempt);

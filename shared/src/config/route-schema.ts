@@ -151,6 +151,12 @@ const routeSchema = z
       .describe(
         'Sends a request that is safe to retry to a second instance if the first has not responded after this time. Default: never. Lower: shorter tail latency, more load.',
       ),
+    longPoll: z
+      .boolean()
+      .default(false)
+      .describe(
+        'Whether the upstream waits for news before it responds. Such a request ends early when its credential becomes invalid or the gateway stops, and a half-open breaker does not wait for it.',
+      ),
     cache: z
       .boolean()
       .default(false)
@@ -288,8 +294,8 @@ const defaultRoutes: RouteInput[] = [
       scopes: 'public',
     }),
   ),
-  // A long poll: a request that joined another client's identical one could wait twice as long.
-  { ...mobileApi, name: 'mobile-sync', path: '/mobile/v1/sync', cache: false },
+  // With a cache, a request that joined another client's identical one could wait twice as long.
+  { ...mobileApi, name: 'mobile-sync', path: '/mobile/v1/sync', cache: false, longPoll: true },
   { ...mobileApi, name: 'mobile-topic', path: '/mobile/v1/topics/{topic}/**' },
   schemasApi,
   { ...schemasApi, name: 'mobile-schema', path: '/mobile/v1/schemas/{pattern}/**' },
@@ -299,8 +305,7 @@ const defaultRoutes: RouteInput[] = [
   calls('service-publish', '/grapevine.v1.Messages/Publish', only('messages:write')),
   calls('service-publish-stream', '/grapevine.v1.Messages/PublishStream', only('messages:write')),
   calls('service-messages', '/grapevine.v1.Messages/**', only('messages:read')),
-  // A long poll: workers wait here for jobs.
-  calls('service-lease', '/grapevine.v1.Queues/Lease', only('queues:work')),
+  { ...calls('service-lease', '/grapevine.v1.Queues/Lease', only('queues:work')), longPoll: true },
   calls('service-queues', '/grapevine.v1.Queues/**', only('queues:work')),
   calls('service-cluster', '/grapevine.v1.Cluster/**', only('cluster:read')),
   calls('service-health', '/grpc.health.v1.Health/**', 'public'),

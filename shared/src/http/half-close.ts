@@ -11,7 +11,7 @@ const firstProbeMs = 1_000;
 /** Simple clients close their side within this time after their request. One that does it later has most likely disconnected. */
 const promptMs = 300;
 /** Time until the first probe of such a client. If it was a worker, it would otherwise get the next job. */
-const lateProbeMs = 20;
+const lateProbeMs = 2;
 /** Longest time between two probes. A response that sends no data for this long is aborted: most likely, the client has left a stream. */
 const longestProbeMs = 2_000;
 
