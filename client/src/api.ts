@@ -1,7 +1,7 @@
 import { type ErrorCode, errorFrom, GrapevineError } from './client-error.ts';
 import { Coverage } from './consistency.ts';
 import { Credentials, type TokenSource } from './credentials.ts';
-import { pause, pauseMs, reasonOf } from './retry.ts';
+import { pause, pauseMs, reasonOf, unlessAborted } from './retry.ts';
 import { type Post, ServiceApi, type ServiceCall } from './service-api.ts';
 
 /** Longest wait for one response, in milliseconds: above the gateway's own limit, so that its reason is seen. */
@@ -127,13 +127,13 @@ export class Api {
     post: Post = (path, request) =>
       this.#fetch.call(undefined, `${this.#base}${path}`, { method: 'POST', ...request } as RequestInit),
   ): Promise<unknown> {
-    const token = await this.credentials.token();
+    const token = this.credentials.ready ?? (await inTime(this.credentials.token(), ending.signal));
     try {
       return await this.#send(path, body, token, ending, post);
     } catch (error) {
       const isRefused = error instanceof GrapevineError && ['UNAUTHENTICATED', 'REVOKED'].includes(error.code);
-      if (!isRefused || !(await this.credentials.replace(token))) throw error;
-      return this.#send(path, body, await this.credentials.token(), ending, post);
+      if (!isRefused || !(await inTime(this.credentials.replace(token), ending.signal))) throw error;
+      return this.#send(path, body, await inTime(this.credentials.token(), ending.signal), ending, post);
     }
   }
 
@@ -165,11 +165,26 @@ export class Api {
     } catch (error) {
       throwIfAborted(signal);
       if (error instanceof GrapevineError) throw error;
-      throw new GrapevineError('CONNECTION_FAILED', `No response from ${this.#base}: ${descriptionOf(error)}`);
+      const why = controller.signal.aborted ? ` within ${responseMs / 1_000} s.` : `: ${descriptionOf(error)}`;
+      throw new GrapevineError('CONNECTION_FAILED', `No response from ${this.#base}${why}`);
     } finally {
       clearTimeout(timer);
       signal?.removeEventListener('abort', abort);
     }
+  }
+}
+
+/** Limits the wait for the application's function for tokens. A retry waits for the same call of it, because it may ask a person to sign in. */
+async function inTime<Result>(waiting: Promise<Result>, signal: AbortSignal | undefined): Promise<Result> {
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  const late = new Promise<never>((_resolve, reject) => {
+    const message = `The function for new tokens has not returned within ${responseMs / 1_000} s.`;
+    timer = setTimeout(() => reject(new GrapevineError('CONNECTION_FAILED', message)), responseMs);
+  });
+  try {
+    return await unlessAborted(Promise.race([waiting, late]), signal);
+  } finally {
+    clearTimeout(timer);
   }
 }
 

@@ -9,10 +9,11 @@
  */
 import { Api, type ApiOptions, type CallOptions } from './api.ts';
 import { errorFrom, type GrapevineError } from './client-error.ts';
+import type { Job } from './job.ts';
 import type { SocketConstructor } from './live-connection.ts';
 import { draftOf, type Message, messageFields, messageFrom, type PublishOptions } from './message.ts';
 import { Outbox, type OutboxOptions, postOutbox, type RefusedMessage } from './outbox.ts';
-import { type GroupReport, type GroupSettings, type Job, Queue, type WorkOptions } from './queue.ts';
+import { type GroupReport, type GroupSettings, Queue, type WorkOptions } from './queue.ts';
 import { unlessAborted } from './retry.ts';
 import { type PageData, type PublishData, pageCall, publishCall } from './service-calls.ts';
 import { type Erasure, type LiveMessage, type SubscribeOptions, Subscriptions } from './subscriptions.ts';
@@ -21,8 +22,8 @@ import { applyTo, TopicState } from './topic-state.ts';
 // biome-ignore lint/performance/noBarrelFile: this file is the package's entry, and users need the class to tell errors apart.
 export { type ErrorCode, GrapevineError } from './client-error.ts';
 export type { TokenSource } from './credentials.ts';
+export { JobRejected, RetryLater } from './job.ts';
 export type { OutboxStorage } from './outbox-storage.ts';
-export { JobRejected, RetryLater } from './queue.ts';
 export type {
   Erasure,
   GroupReport,

@@ -13,16 +13,27 @@ const tokenPattern = /^[\w.~+-]+$/;
 export class Credentials {
   readonly #source: TokenSource;
   #current: Promise<string> | undefined;
+  #ready: string | undefined;
 
   constructor(source: TokenSource) {
     this.#source = source;
+  }
+
+  /** The result of `token`, if it need not be waited for. */
+  get ready(): string | undefined {
+    return this.#ready;
   }
 
   /** Throws `UNAUTHENTICATED` if there is no usable token, and `CONNECTION_FAILED` if the application's function fails. */
   token(): Promise<string> {
     if (this.#current !== undefined) return this.#current;
     const loading = this.#load();
-    loading.catch(() => this.#forget(loading));
+    loading.then(
+      (token) => {
+        this.#ready = token;
+      },
+      () => this.#forget(loading),
+    );
     this.#current = loading;
     return loading;
   }
@@ -36,7 +47,9 @@ export class Credentials {
 
   /** Other calls may have replaced it meanwhile. */
   #forget(token: Promise<string>): void {
-    if (this.#current === token) this.#current = undefined;
+    if (this.#current !== token) return;
+    this.#current = undefined;
+    this.#ready = undefined;
   }
 
   async #load(): Promise<string> {

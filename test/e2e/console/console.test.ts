@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { after, before, test } from 'node:test';
 import { connect } from '@grapevine/client/connect.ts';
-import { JobRejected, RetryLater } from '@grapevine/client/queue.ts';
+import { JobRejected, RetryLater } from '@grapevine/client/job.ts';
 import type { PublishResponse } from '@grapevine/shared/contracts/node-api.ts';
 import { release } from '@grapevine/shared/release.ts';
 import type { Browser } from 'playwright-core';

@@ -1,0 +1,93 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate as turn } from 'node:timers/promises';
+import { connect } from './connect.ts';
+
+const message = {
+  id: '1',
+  topic: 'jobs',
+  body: '',
+  contentType: 'text/plain',
+  headers: {},
+  createdAt: '2026-01-01T00:00:00Z',
+};
+const jobOf = (receipt) => ({ message, receipt, fencingToken: '1', attempt: 1, leaseMs: 30_000 });
+/** As the response to a call: none ever comes. */
+const stalls = undefined;
+
+/** Starts a worker. `respond` gets the method and how often it was called. */
+function workerWith(t, respond, handle, token = 'token') {
+  t.mock.timers.enable({ apis: ['setTimeout', 'Date'] });
+  const calls = { Lease: 0, Extend: 0, Settle: 0 };
+  const fetch = (url, { signal }) => {
+    const method = url.replace(/^.*\//, '');
+    const body = respond(method, ++calls[method]);
+    if (body !== stalls) return Promise.resolve(Response.json(body, { status: body.status ?? 200 }));
+    return new Promise((_resolve, reject) => signal.addEventListener('abort', () => reject(signal.reason)));
+  };
+  const errors = [];
+  const client = connect({
+    url: 'http://gateway.invalid',
+    token,
+    fetch,
+    onConnection: (error) => errors.push(error?.message),
+  });
+  const pass = async (ms) => {
+    for (let left = ms; left >= 0; left -= 500) {
+      for (let i = 0; i < 5; i++) await turn();
+      if (left > 0) t.mock.timers.tick(500);
+    }
+  };
+  return { client, calls, errors, pass, working: client.queue('jobs').work(handle) };
+}
+
+/** A worker with a job that never ends. */
+function workerWithLongJob(t, extend) {
+  const jobs = [];
+  const respond = (method, call) => (method === 'Lease' ? { jobs: [jobOf('1')] } : extend(call));
+  return { jobs, ...workerWith(t, respond, (job) => new Promise(() => jobs.push(job))) };
+}
+
+test('a job keeps its lease although some extensions get no response', async (t) => {
+  const extendedAtMs = [];
+  const { jobs, pass } = workerWithLongJob(t, (call) => {
+    if (call <= 2) return stalls;
+    extendedAtMs.push(Date.now());
+    return { leaseMs: [30_000] };
+  });
+  await pass(60_000);
+  assert.deepEqual([extendedAtMs.slice(0, 3), jobs[0].signal.aborted], [[20_000, 30_000, 40_000], false]);
+});
+
+test('the signal of a job is aborted when its lease ends, although an extension still waits', async (t) => {
+  const { jobs, errors, pass } = workerWithLongJob(t, () => stalls);
+  await pass(29_500);
+  assert.equal(jobs[0].signal.aborted, false);
+  await pass(500);
+  assert.equal(jobs[0].signal.aborted, true);
+  await pass(15_000);
+  assert.match(errors[0], /No response from .* within 35 s/);
+});
+
+test('a worker takes no further jobs while its settlements are refused', async (t) => {
+  let isRefused = true;
+  const respond = (method, call) => {
+    if (method === 'Lease') return { jobs: [jobOf(`${call}`)] };
+    return isRefused ? { status: 429, code: 'RATE_LIMITED', detail: 'Too many.' } : { results: [], leaseMs: [] };
+  };
+  const { calls, pass } = workerWith(t, respond, () => new Promise((resolve) => setTimeout(resolve, 500)));
+  await pass(20_000);
+  assert.equal(calls.Lease, 3);
+  isRefused = false;
+  await pass(20_000);
+  assert.ok(calls.Lease > 10, `${calls.Lease} calls`);
+});
+
+test('a function for tokens that hangs is reported, and does not keep a worker from ending', async (t) => {
+  const { client, errors, pass, working } = workerWith(t, assert.fail, assert.fail, () => new Promise(() => {}));
+  await pass(36_000);
+  assert.match(String(errors[0]), /function for new tokens has not returned/);
+  client.close();
+  await pass(1_000);
+  assert.equal(await Promise.race([working.then(() => 'ended'), turn('hangs')]), 'ended');
+});
