@@ -65,6 +65,7 @@ test('routes are shown as configured, with their defaults', async () => {
       scopes: { read: 'messages:read', write: 'messages:write', DELETE: 'messages:erase' },
       requestHeaders: { set: {}, remove: [] },
       answerHeaders: { set: {}, remove: [] },
+      longPoll: false,
     },
   );
 });

@@ -96,3 +96,30 @@ describe('the state of a group', () => {
     assert.equal(state.isReplaced({ origin: 'b', seq: 0 }), false);
   });
 });
+
+it('after any replays and checkpoints, a message is settled if that was the last thing to happen to it', () => {
+  const step = fc.record({
+    kind: fc.constantFrom('settle', 'replay', 'checkpoint'),
+    from: fc.nat(11),
+    length: fc.nat(5),
+  });
+  fc.assert(
+    fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
+      let state = new GroupState(group);
+      const expected = Array.from({ length: 16 }, () => false);
+      for (const [i, { kind, from, length }] of steps.entries()) {
+        const places = [{ origin: 'a', ranges: [[from, from + length]] }];
+        if (kind === 'checkpoint') state = stateAfter(state.summary());
+        else expected.fill(kind === 'settle', from, from + length);
+        if (kind === 'settle') state.apply({ kind, group, replay: state.replay, settled: places });
+        if (kind === 'replay')
+          for (const one of state.replayRecords({ epoch: 1, counter: i }, places)) state.apply(one);
+        assert.deepEqual(
+          expected.map((_, seq) => state.isSettled({ origin: 'a', seq })),
+          expected,
+        );
+      }
+    }),
+    { seed: 1, numRuns: 300 },
+  );
+});
