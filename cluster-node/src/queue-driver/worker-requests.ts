@@ -206,7 +206,7 @@ export class WorkerRequests implements QueueService {
     const retry = { retryAfterSeconds: 1 };
     switch (why) {
       case 'too-many':
-        return new GrapevineError('OVERLOADED', `Too many workers are waiting for jobs of ${group}.`, retry);
+        return new GrapevineError('OVERLOADED', `Too many requests are waiting for the group ${group}.`, retry);
       case 'different-topics':
         return new GrapevineError(
           'GROUP_IN_USE',

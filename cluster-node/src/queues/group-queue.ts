@@ -5,7 +5,7 @@ import { Backlog } from './backlog.ts';
 import { clockTolerance } from './clock-tolerance.ts';
 import type { Confirmed } from './confirmations.ts';
 import { decide, type FailedMessage } from './decision.ts';
-import type { DeadLetter, Delivery, QueueEffect, Receipt, Settlement } from './events.ts';
+import type { DeadLetter, Delivery, QueueEffect, Receipt, Refusal, Settlement } from './events.ts';
 import type { GroupState } from './group-state.ts';
 import { Leases } from './leases.ts';
 import type { Lease, Message, MessageReader } from './message.ts';
@@ -151,7 +151,8 @@ export class GroupQueue {
 
   /** Delivers what can be delivered. `mayDeliver`: whether this node has the right to at this moment. */
   advance(now: Now, mayDeliver: boolean): void {
-    this.#endLeases(now);
+    // Without the right, another owner may have extended these leases, and a failed attempt would end them there too.
+    if (mayDeliver) this.#endLeases(now);
     if (this.#wants.length === 0) return;
     this.load(now);
     if (mayDeliver && !this.state.rules.isPaused) this.#deliver(now);
@@ -165,7 +166,7 @@ export class GroupQueue {
 
   /** Monotonic time of the next `advance`, if nothing happens before. */
   wakeAtMs(now: Now, mayDeliver: boolean): number {
-    let atMs = this.#leases.wakeAtMs;
+    let atMs = mayDeliver ? this.#leases.wakeAtMs : Number.POSITIVE_INFINITY;
     if (this.#wants.length === 0) return atMs;
     if (this.#backlog.hasMore(now.wallMs)) return now.monotonicMs;
     for (const { deadlineMs } of this.#wants) atMs = Math.min(atMs, deadlineMs);
@@ -187,8 +188,7 @@ export class GroupQueue {
       this.#leases.end(message);
       if (outcome.kind === 'release' || outcome.kind === 'unreadable') {
         if (outcome.kind === 'unreadable') message.retryMs = now.monotonicMs + rereadMs;
-        this.#inFlight--;
-        this.#schedule.add(message, now);
+        this.#release(message, now);
         return 'settled';
       }
       if (outcome.kind === 'done') done.push(message);
@@ -224,8 +224,10 @@ export class GroupQueue {
     });
     const respond: Confirmed = (confirmation, { monotonicMs }) => {
       if (confirmation === 'failed') this.#refuse(ticket);
+      // The next owner can still extend them.
+      else if (confirmation === 'lost') this.#refuse(ticket, 'no-owner');
       else {
-        const leftMs = untilMs.map((atMs) => (confirmation === 'lost' ? 0 : Math.max(0, atMs - monotonicMs)));
+        const leftMs = untilMs.map((atMs) => Math.max(0, atMs - monotonicMs));
         this.#ports.emit({ type: 'extended', ticket, leaseMs: leftMs });
       }
     };
@@ -322,8 +324,18 @@ export class GroupQueue {
     return { message, attempts, reason, isFinal: false, delayMs };
   }
 
-  #refuse(ticket: number): void {
-    this.#ports.emit({ type: 'refused', ticket, why: 'store-failed', owner: undefined });
+  #refuse(ticket: number, why: Refusal = 'store-failed'): void {
+    this.#ports.emit({ type: 'refused', ticket, why, owner: undefined });
+  }
+
+  /** Returns a message without counting an attempt. The next owner would wait for a lease that was written down, and then count one. */
+  #release(message: Message, now: Now): void {
+    this.#inFlight--;
+    this.#schedule.add(message, now);
+    const hold = this.state.hold(message.position);
+    if (hold === undefined || hold.leaseMs === 0) return;
+    const holds = [{ ...hold, token: this.#ports.nextToken(), heldMs: 0, leaseMs: 0 }];
+    this.#ports.write([{ kind: 'hold', group: this.group, replay: this.state.replay, holds }], [], () => {});
   }
 
   /** Schedules messages that were just read, and settles those that no worker will get. */
@@ -419,14 +431,14 @@ export class GroupQueue {
    */
   #held(receipt: Receipt, now: Now): Message | undefined {
     const { state, epoch } = this.#ports;
-    if (state.isSettled(receipt)) return undefined;
     const { token, attempt } = receipt;
     const loaded = this.#backlog.get(receipt);
-    if (loaded?.state === 'leased') {
-      return loaded.lease !== undefined && compareTokens(loaded.lease.token, token) === 0 ? loaded : undefined;
-    }
+    if (loaded?.state === 'leased') return this.#stillLeased(loaded, token, now);
+    if (state.isSettled(receipt)) return undefined;
     const hold = state.hold(receipt);
-    const isReplaced = hold !== undefined && compareTokens(hold.token, token) !== 0;
+    const order = hold === undefined ? -1 : compareTokens(hold.token, token);
+    // Unless its lease was written down, a delivery from before a replay may have been settled already.
+    const isReplaced = order > 0 || (order < 0 && state.isReplayedAfter(receipt, token));
     const failures = loaded?.failures ?? state.failure(receipt)?.attempts ?? 0;
     if (isReplaced || token.epoch >= epoch || attempt !== failures + 1) return undefined;
     const message = loaded ?? this.#backlog.find(receipt);
@@ -442,6 +454,15 @@ export class GroupQueue {
     const { monotonicMs } = now;
     this.#occupy(message, { token, attempt, sinceMs: monotonicMs, untilMs: monotonicMs + this.#options.leaseMs });
     return message;
+  }
+
+  /** Returns the message if its lease has this token. One that was settled meanwhile, for example because it was erased, frees its key. */
+  #stillLeased(message: Message, token: Token, now: Now): Message | undefined {
+    if (message.lease === undefined || compareTokens(message.lease.token, token) !== 0) return undefined;
+    if (!this.state.isSettled(message.position)) return message;
+    this.#leases.end(message);
+    this.#settled(message, now);
+    return undefined;
   }
 
   /** A worker has the message already. */

@@ -73,7 +73,8 @@ export class GroupState {
 
   /** Whether the log says something about its messages, which depends on its topics and their order. */
   get hasProgress(): boolean {
-    const counts = ({ item }: Known<Place>): boolean => (this.failure(item) ?? this.hold(item)) !== undefined;
+    const counts = ({ item }: Known<Place>): boolean =>
+      this.failure(item) !== undefined || (this.hold(item)?.leaseMs ?? 0) > 0;
     return this.#settledWithout([]).length > 0 || [...this.#failures.values(), ...this.#holds.values()].some(counts);
   }
 
@@ -161,6 +162,18 @@ export class GroupState {
     const hasEnded =
       failed !== undefined && (compareRuns(known, failed) || known.item.attempt - failed.item.attempts) <= 0;
     return hasEnded ? undefined : known.item;
+  }
+
+  /** Whether the message was replayed after a delivery. */
+  isReplayedAfter(place: Place, delivery: Token): boolean {
+    return this.#replays.includesAfter(place, delivery);
+  }
+
+  /** Returns the record that ends all leases that were written down, for the replay with which a removed group starts again. */
+  holdsEnded(replay: Token): GroupRecord {
+    const ended = { token: replay, runMs: 0, attempt: 1, heldMs: 0, leaseMs: 0 };
+    const holds = Array.from(this.#holds.values(), ({ item }) => ({ ...item, ...ended }));
+    return { kind: 'hold', group: this.group, replay, holds };
   }
 
   /** Whether a later checkpoint says everything that a record at this position says. */

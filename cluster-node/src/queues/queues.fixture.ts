@@ -10,25 +10,32 @@ const origin = 'a';
 /** The queues of a single node that is its own voter. Its disk writes at once, and time passes only in `wait`. */
 export class SingleNode {
   readonly disk = new QueueDisk();
-  readonly queues: Queues;
+  queues: Queues;
   readonly deadLetters: DeadLetter[] = [];
   /** How many of the next writes the disk refuses. */
   refusals = 0;
   now: Now = { monotonicMs: 1_000, wallMs: 1_700_000_000_000 };
   #clock = 0n;
+  #boot = 0;
+  readonly #checkpointEvery: number;
   #ticket = 0;
   #responses = new Map<number, QueueEffect>();
 
   constructor(checkpointEvery = 1_000) {
-    const options = { name: 'node-1', origin, boot: 1, voters: ['node-1'], hasLostData: false, checkpointEvery };
-    const times = { voteMs: 2_000, leaseMs: 30_000, maxLeaseMs: 43_200_000, retryMs: 1_000 };
-    this.queues = new Queues(
-      { ...options, ...times },
-      { reader: this.disk, random: new SeededRandom(1), isGone: () => false },
-    );
+    this.#checkpointEvery = checkpointEvery;
+    this.queues = this.#newQueues();
     this.step({ type: 'nodes', available: ['node-1'] });
     // The first request makes the node claim a slot, and is refused.
     for (const group of ['jobs', 'billing']) this.lease(1, group);
+  }
+
+  /** Crashes, starts again, and waits until it delivers. */
+  restart(): void {
+    this.queues = this.#newQueues();
+    const sizes = [{ origin, size: this.disk.size(origin) }];
+    this.step({ type: 'flushed', sizes, records: this.disk.records(new Map()), topics: [], written: [] });
+    this.step({ type: 'nodes', available: ['node-1'] });
+    this.wait(3_000);
   }
 
   publish(...messages: readonly Partial<SimMessage>[]): void {
@@ -131,6 +138,15 @@ export class SingleNode {
         }
       } else if ('ticket' in effect) this.#responses.set(effect.ticket, effect);
     }
+  }
+
+  #newQueues(): Queues {
+    const options = { name: 'node-1', origin, boot: ++this.#boot, voters: ['node-1'], hasLostData: false };
+    const times = { voteMs: 2_000, leaseMs: 30_000, maxLeaseMs: 43_200_000, retryMs: 1_000 };
+    return new Queues(
+      { ...options, ...times, checkpointEvery: this.#checkpointEvery },
+      { reader: this.disk, random: new SeededRandom(1), isGone: () => false },
+    );
   }
 
   #nextHlc(): bigint {

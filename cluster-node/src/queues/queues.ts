@@ -10,6 +10,7 @@ import type { GroupState } from './group-state.ts';
 import { Groups } from './groups.ts';
 import type { MessageReader } from './message.ts';
 import { Ownership, type OwnershipOptions } from './ownership.ts';
+import { type Change, PendingChanges } from './pending-changes.ts';
 import { PlaceMap } from './place-map.ts';
 import {
   type Claim,
@@ -72,6 +73,7 @@ export class Queues {
   readonly #applied = new Map<string, number>();
   readonly #board = new ClaimBoard();
   readonly #groups = new Groups();
+  readonly #changes = new PendingChanges();
   readonly #voter: Voter;
   readonly #ownership: Ownership;
   readonly #confirmations: Confirmations;
@@ -117,6 +119,7 @@ export class Queues {
     const isNews = this.#handle(event, now);
     this.#confirmations.review((slot) => this.#ownership.mayConfirm(slot, now.monotonicMs), now);
     if (isNews || this.#ownership.isDue(now.monotonicMs)) this.#updateOwnership(now);
+    for (const change of this.#changes.takeDue()) this.#change(change);
     this.#advanceQueues(now);
     const effects = this.#effects;
     this.#effects = [];
@@ -179,7 +182,7 @@ export class Queues {
   /** Reads the first messages of a group, so that `explain` knows them. */
   inspect(group: string, now: Now): void {
     const tenure = this.#tenures.get(slotOf(group));
-    if (tenure === undefined) return;
+    if (tenure === undefined || this.#changes.changesReading(group)) return;
     const queue = this.#queueIn(tenure, group);
     queue.load(now);
     // So that it is removed if it stays without workers.
@@ -250,13 +253,9 @@ export class Queues {
         this.#withQueue(event, (queue) => queue.extend(event.ticket, event.receipts, now));
         break;
       case 'define':
-        this.#define(event);
-        break;
       case 'remove':
-        this.#remove(event);
-        break;
       case 'replay':
-        this.#replay(event);
+        this.#change(event);
         break;
       case 'expire':
         this.#withQueue(event, (queue) => queue.expire(event.ticket, event.places, now));
@@ -308,6 +307,14 @@ export class Queues {
     });
   }
 
+  #change(change: Change): void {
+    if (this.#changes.has(change.group)) {
+      if (!this.#changes.defer(change)) this.#refuse(change.ticket, 'too-many');
+    } else if (change.type === 'define') this.#define(change);
+    else if (change.type === 'remove') this.#remove(change);
+    else this.#replay(change);
+  }
+
   #define({ ticket, group, rules: changes, skipBeforeMs }: Extract<QueueEvent, { type: 'define' }>): void {
     this.#useQueue({ ticket, group }, (queue, tenure) => {
       const { state } = queue;
@@ -322,14 +329,18 @@ export class Queues {
       const records: GroupRecord[] = [{ kind: 'define', group, token: this.#nextToken(tenure), rules }];
       // What the removed group has settled does not matter to the new one.
       const replay = isRemoved ? this.#nextToken(tenure) : noReplay;
-      if (isRemoved) records.push(...state.replayRecords(replay, this.#publishedSince(0)));
+      if (isRemoved) records.push(...state.replayRecords(replay, this.#publishedSince(0)), state.holdsEnded(replay));
       const skips = skipBeforeMs !== undefined && isNew;
       if (skips) {
         const before = this.#ports.reader.before(skipBeforeMs);
         const settled = Array.from(before, ([origin, size]) => ({ origin, ranges: [[0, size] as const] }));
         records.push({ kind: 'settle', group, replay, settled });
       }
+      // Many workers may define their group when they start.
+      const isRepetition = !isNew && !isChange && hasSameLimits(state.rules, rules);
+      if (!isRepetition) this.#changes.begin(group, isChange || skips);
       this.#writeGroup(tenure, state, records, [], (confirmation) => {
+        if (!isRepetition) this.#changes.end(group);
         // What was read so far followed the usual rules.
         if ((isChange || skips) && confirmation !== 'lost') this.#unload(tenure, group);
         else this.#touched.add(queue);
@@ -347,7 +358,9 @@ export class Queues {
       else {
         const rules = { ...state.usualRules, topics: [] };
         const record: GroupRecord = { kind: 'define', group, token: this.#nextToken(tenure), rules };
+        this.#changes.begin(group, false);
         this.#writeGroup(tenure, state, [record], [], (confirmation) => {
+          this.#changes.end(group);
           // Workers that wait ask once more, and learn of it.
           if (confirmation !== 'lost') this.#unload(tenure, group);
           if (confirmation === 'held') this.#emit({ type: 'removed', ticket });
@@ -364,7 +377,9 @@ export class Queues {
         return;
       }
       const records = queue.state.replayRecords(this.#nextToken(tenure), this.#publishedSince(fromMs));
+      this.#changes.begin(group, false);
       this.#writeGroup(tenure, queue.state, records, [], (confirmation, now) => {
+        this.#changes.end(group);
         if (confirmation === 'held') {
           tenure.queues.get(group)?.readAgain(now);
           this.#grew(group);
@@ -389,13 +404,14 @@ export class Queues {
     this.#forget(queue);
   }
 
-  /** Refuses requests about a group that was removed. */
+  /** Refuses requests about a group that was removed. Those during a change of its topics or order have to be repeated. */
   #withQueue(
     request: { readonly ticket: number; readonly group: string },
     use: (queue: GroupQueue, tenure: Tenure) => void,
   ): void {
     this.#useQueue(request, (queue, tenure) => {
-      if (queue.state.isRemoved) this.#refuse(request.ticket, 'no-group');
+      if (this.#changes.changesReading(request.group)) this.#refuse(request.ticket, 'no-owner');
+      else if (queue.state.isRemoved) this.#refuse(request.ticket, 'no-group');
       else use(queue, tenure);
     });
   }
@@ -573,6 +589,10 @@ export class Queues {
   #emit(effect: QueueEffect): void {
     this.#effects.push(effect);
   }
+}
+
+function hasSameLimits(a: GroupRules, b: GroupRules): boolean {
+  return a.maxAttempts === b.maxAttempts && a.maxInFlight === b.maxInFlight && a.isPaused === b.isPaused;
 }
 
 /** Whether two groups would deliver the same messages in the same order. */

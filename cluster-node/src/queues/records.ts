@@ -62,7 +62,7 @@ export interface Hold extends Place {
   readonly attempt: number;
   /** For how long the worker had the message when this was written. */
   readonly heldMs: number;
-  /** How long the lease still lasted then. */
+  /** How long the lease still lasted then; 0 if the worker has released the message. */
   readonly leaseMs: number;
 }
 
