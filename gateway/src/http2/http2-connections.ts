@@ -87,9 +87,9 @@ class Connection {
   controlFrames = 0;
   /** Checks since its last request ended. */
   idleChecks = 0;
-  /** Checks with an open call since the client last responded to a PING. */
+  /** Checks with an open call since the client last sent anything, and what it had sent then. */
   silentChecks = 0;
-  isPinged = false;
+  bytesRead = 0;
 
   constructor(socket: Socket) {
     this.socket = socket;
@@ -223,15 +223,13 @@ export class Http2Connections {
    */
   #checkCalls(session: ServerHttp2Session, connection: Connection, timeoutChecks: number): void {
     if (session.closed || session.destroyed || !connection.uploads.values().some(isCall)) return;
-    connection.silentChecks++;
-    if (connection.isPinged) {
-      if (connection.silentChecks > timeoutChecks) connection.socket.destroy();
-    } else if (connection.silentChecks >= timeoutChecks / 3) {
-      connection.isPinged = session.ping(() => {
-        connection.isPinged = false;
-        connection.silentChecks = 0;
-      });
-    }
+    const { socket } = connection;
+    // Any bytes count: the response to a PING may wait behind a slow upload.
+    connection.silentChecks = socket.bytesRead === connection.bytesRead ? connection.silentChecks + 1 : 0;
+    connection.bytesRead = socket.bytesRead;
+    const pingAt = Math.ceil(timeoutChecks / 3);
+    if (connection.silentChecks === pingAt) session.ping(() => {});
+    else if (connection.silentChecks > Math.max(pingAt, timeoutChecks)) socket.destroy();
   }
 
   #checkUpload(upload: OpenUpload, requestTimeout: number, intervalMs: number): void {

@@ -18,7 +18,8 @@ export async function awaitLongPoll(
   let isWaiting = true;
   const end = (refusal: GrapevineError | undefined): void => {
     if (refusal !== undefined) context.setResponseHeader('www-authenticate', challenge(headers));
-    ended.reject(refusal ?? new GrapevineError('UNAVAILABLE', 'The gateway ended this long poll. Repeat it.'));
+    const message = 'The gateway ended this long poll. Repeat it.';
+    ended.reject(refusal ?? new GrapevineError('UNAVAILABLE', message, { retryAfterSeconds: 1 }));
     exchange.cancel();
   };
   context.beginStream((refusal) => {
