@@ -7,6 +7,9 @@ import { type Post, ServiceApi, type ServiceCall } from './service-api.ts';
 /** Longest wait for one response, in milliseconds: above the gateway's own limit, so that its reason is seen. */
 const responseMs = 35_000;
 
+/** A long poll that is refused for its token after this time, in milliseconds, was accepted at first: the token has expired during its wait. */
+const refusedLaterMs = 1_000;
+
 export interface ApiOptions {
   /** Address of the gateway, such as `https://grapevine.example.org`. */
   readonly url: string;
@@ -25,11 +28,15 @@ export interface CallOptions {
   readonly signal?: AbortSignal | undefined;
   /** Retries begin no later than this after the first attempt, in milliseconds. */
   readonly retryForMs: number;
+  /** Is called with the error before each pause between two attempts. */
+  readonly onRetry?: (error: GrapevineError) => void;
+  /** Whether the server waits for news before it responds. */
+  readonly isLongPoll?: boolean;
   /** Whether a response that has begun is received completely in spite of `signal`. */
   readonly finishesResponse?: boolean;
 }
 
-type Ending = Omit<CallOptions, 'retryForMs'>;
+type Ending = Omit<CallOptions, 'retryForMs' | 'onRetry'>;
 
 type Reporter = 'calls' | 'subscriptions';
 
@@ -102,7 +109,7 @@ export class Api {
     return this.#retry(() => this.#sendAuthorized(path, text, options), options);
   }
 
-  async #retry(send: () => Promise<unknown>, { signal, retryForMs }: CallOptions): Promise<unknown> {
+  async #retry(send: () => Promise<unknown>, { signal, retryForMs, onRetry }: CallOptions): Promise<unknown> {
     const lastRetryMs = Date.now() + retryForMs;
     for (let attempt = 0; ; attempt++) {
       try {
@@ -114,6 +121,7 @@ export class Api {
         this.report('calls', error);
         const waitMs = pauseMs(attempt, error);
         if (Date.now() + waitMs > lastRetryMs) throw error;
+        onRetry?.(error);
         await pause(waitMs, signal);
       }
     }
@@ -127,13 +135,17 @@ export class Api {
     post: Post = (path, request) =>
       this.#fetch.call(undefined, `${this.#base}${path}`, { method: 'POST', ...request } as RequestInit),
   ): Promise<unknown> {
-    const token = this.credentials.ready ?? (await inTime(this.credentials.token(), ending.signal));
-    try {
-      return await this.#send(path, body, token, ending, post);
-    } catch (error) {
-      const isRefused = error instanceof GrapevineError && ['UNAUTHENTICATED', 'REVOKED'].includes(error.code);
-      if (!isRefused || !(await inTime(this.credentials.replace(token), ending.signal))) throw error;
-      return this.#send(path, body, await inTime(this.credentials.token(), ending.signal), ending, post);
+    for (let isRenewed = false; ; isRenewed = true) {
+      const token = this.credentials.ready ?? (await inTime(this.credentials.token(), ending.signal));
+      const sentMs = Date.now();
+      try {
+        return await this.#send(path, body, token, ending, post);
+      } catch (error) {
+        const isRefused = error instanceof GrapevineError && ['UNAUTHENTICATED', 'REVOKED'].includes(error.code);
+        const hasExpired = ending.isLongPoll === true && Date.now() - sentMs >= refusedLaterMs;
+        if (!isRefused || (isRenewed && !hasExpired)) throw error;
+        if (!(await inTime(this.credentials.replace(token), ending.signal))) throw error;
+      }
     }
   }
 

@@ -22,7 +22,8 @@ function workerWith(t, respond, handle, token = 'token') {
   const fetch = (url, { signal }) => {
     const method = url.replace(/^.*\//, '');
     const body = respond(method, ++calls[method]);
-    if (body !== stalls) return Promise.resolve(Response.json(body, { status: body.status ?? 200 }));
+    if (body !== stalls)
+      return Promise.resolve(body).then((json) => Response.json(json, { status: json.status ?? 200 }));
     return new Promise((_resolve, reject) => signal.addEventListener('abort', () => reject(signal.reason)));
   };
   const errors = [];
@@ -77,10 +78,43 @@ test('a worker takes no further jobs while its settlements are refused', async (
   };
   const { calls, pass } = workerWith(t, respond, () => new Promise((resolve) => setTimeout(resolve, 500)));
   await pass(20_000);
-  assert.equal(calls.Lease, 3);
+  assert.equal(calls.Lease, 2);
   isRefused = false;
   await pass(20_000);
   assert.ok(calls.Lease > 10, `${calls.Lease} calls`);
+});
+
+test('a worker continues while a settlement gets no response', async (t) => {
+  const respond = (method, call) => (method === 'Lease' ? { jobs: [jobOf(`${call}`)] } : stalls);
+  const { calls, pass } = workerWith(t, respond, () => new Promise((resolve) => setTimeout(resolve, 500)));
+  await pass(10_000);
+  assert.ok(calls.Lease > 10, `${calls.Lease} calls`);
+});
+
+test('the signal of a job that has returned is not aborted', async (t) => {
+  const signals = [];
+  const respond = (method, call) =>
+    ({ Lease: call === 1 ? { jobs: [jobOf('1')] } : stalls, Extend: { leaseMs: [0] } })[method];
+  const { calls, pass } = workerWith(t, respond, ({ signal }) => signals.push(signal));
+  await pass(11_000);
+  assert.deepEqual([calls.Extend, signals[0].aborted], [1, false]);
+});
+
+test('a late response to an extension does not replace a newer one', async (t) => {
+  const late = Promise.withResolvers();
+  const { jobs, pass } = workerWithLongJob(t, (call) => (call === 1 ? late.promise : { leaseMs: [30_000] }));
+  await pass(16_000);
+  late.resolve({ leaseMs: [0] });
+  await pass(1_000);
+  assert.equal(jobs[0].signal.aborted, false);
+});
+
+test('a worker renews each token that expires while it waits', async (t) => {
+  let tokens = 0;
+  const expired = () => new Promise((resolve) => setTimeout(resolve, 5_000, { status: 401, code: 'UNAUTHENTICATED' }));
+  const { pass } = workerWith(t, expired, assert.fail, () => `token-${++tokens}`);
+  await pass(21_000);
+  assert.equal(tokens, 5);
 });
 
 test('a function for tokens that hangs is reported, and does not keep a worker from ending', async (t) => {

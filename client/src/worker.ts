@@ -29,8 +29,6 @@ const waitMs = 20_000;
 const jobsWithinMs = 1_000;
 /** Retries of a settlement end after this time, in milliseconds: another worker then has the job. */
 const settleForMs = 60_000;
-/** While a settlement takes longer than this, in milliseconds, the worker leases nothing: its calls would use up the rate limit that the settlement needs. */
-const slowSettlementMs = 500;
 const maxReasonLength = 200;
 
 /** Leases the jobs of a group, runs them, extends their leases meanwhile and settles them. */
@@ -44,8 +42,8 @@ export class Worker {
   #active = 0;
   readonly #unsent: Settlement[] = [];
   #sending: Promise<void> | undefined;
-  /** When the call with settlements began that is in progress. */
-  #sentAtMs = Number.POSITIVE_INFINITY;
+  /** Whether settlements wait because of the rate limit. The worker leases nothing then, which would use up the calls that they need. */
+  #isRateLimited = false;
   #failure: unknown;
   #changed: () => void = () => undefined;
 
@@ -61,8 +59,7 @@ export class Worker {
     const { signal } = this.#stop;
     while (!signal.aborted) {
       const count = Math.min(concurrency - this.#active, maxConcurrency - this.#leases.size);
-      const isSettlingSlow = Date.now() - this.#sentAtMs > slowSettlementMs;
-      if (count > 0 && !isSettlingSlow) await this.#fetch(count);
+      if (count > 0 && !this.#isRateLimited) await this.#fetch(count);
       else {
         await this.#change(signal);
         await this.#others();
@@ -85,7 +82,12 @@ export class Worker {
     signal.addEventListener('abort', end);
     try {
       const body = { group: this.#group, count, waitMs };
-      const options = { signal: call.signal, retryForMs: Number.POSITIVE_INFINITY, finishesResponse: true };
+      const options = {
+        signal: call.signal,
+        retryForMs: Number.POSITIVE_INFINITY,
+        isLongPoll: true,
+        finishesResponse: true,
+      };
       const { jobs } = (await this.#api.post('/grapevine.v1.Queues/Lease', body, options)) as { jobs: JobData[] };
       if (signal.aborted) await this.#release(jobs);
       else for (const job of jobs) void this.#process(job);
@@ -128,6 +130,7 @@ export class Worker {
       settlement = { receipt, outcome, reason, ...delay };
     }
     this.#active--;
+    this.#leases.finish(receipt);
     this.#unsent.push(settlement);
     this.#sending ??= this.#send();
     this.#changed();
@@ -135,21 +138,23 @@ export class Worker {
 
   /** Settlements that are made while others are sent share the next call. */
   async #send(): Promise<void> {
+    const onRetry = ({ code }: GrapevineError): void => {
+      this.#isRateLimited = code === 'RATE_LIMITED';
+    };
     await this.#others();
     while (this.#unsent.length > 0) {
       const settlements = this.#unsent.splice(0, maxConcurrency);
-      this.#sentAtMs = Date.now();
       try {
         await this.#api.post(
           '/grapevine.v1.Queues/Settle',
           { group: this.#group, settlements },
-          { retryForMs: settleForMs },
+          { retryForMs: settleForMs, onRetry },
         );
       } catch (error) {
         // After a long failure, the jobs go to other workers. This one continues when the connection is back.
         if (!(error instanceof GrapevineError && error.retryable)) this.#fail(error);
       }
-      this.#sentAtMs = Number.POSITIVE_INFINITY;
+      this.#isRateLimited = false;
       for (const { receipt } of settlements) this.#leases.delete(receipt);
       this.#changed();
     }
