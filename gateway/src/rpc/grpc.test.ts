@@ -235,7 +235,7 @@ test('a call whose client has stalled is cancelled at the upstream', async (t) =
   const own = await startRunningGateway({
     upstreams: { rpc: [upstream.url] },
     routes: [{ name: 'rpc', path: '/test.Echo/**', upstream: 'rpc', engine: 'http2', scopes: 'public' }],
-    requestTimeoutMs: 1_000,
+    requestTimeoutMs: 3_000,
   });
   t.after(() => own.stop());
   const sockets = [];
