@@ -53,6 +53,21 @@ describe('changes of a group that arrive together', () => {
   });
 });
 
+it('a definition that is confirmed after a long time does not end the leases of later workers', () => {
+  const node = new SingleNode();
+  node.define({});
+  const define = { type: 'define', ticket: node.nextTicket(), group: 'jobs', rules: {} } as const;
+  const write = node.queues.step(define, node.now);
+  // The group is removed from memory meanwhile, because it has no workers.
+  node.wait(61_000);
+  node.carryOut(write);
+  node.wait(50_000);
+  node.publish({});
+  const [delivery] = node.lease();
+  node.wait(20_000);
+  assert.equal(node.settle(delivery), 'settled');
+});
+
 it('a worker that asks during a change of the topics does not settle messages of the new ones', () => {
   const node = new SingleNode();
   node.publish({ topic: 'new' }, { onlyGroup: 'others' });

@@ -1,7 +1,4 @@
-import type { QueueEvent } from './events.ts';
-
-/** A request that changes a group as a whole. */
-export type Change = Extract<QueueEvent, { type: 'define' | 'remove' | 'replay' }>;
+import type { Change } from './group-changes.ts';
 
 /** Changes that wait in one group. Each takes a flush on a majority, and more would not be done before their requests end. */
 const maxWaiting = 1_000;

@@ -5,25 +5,15 @@ import { ClaimBoard } from './claim-board.ts';
 import { clockTolerance } from './clock-tolerance.ts';
 import { Confirmations, type Confirmed } from './confirmations.ts';
 import type { DeadLetter, QueueEffect, QueueEvent, Refusal } from './events.ts';
+import { type Change, type ChangePlan, planChange, responseTo } from './group-changes.ts';
 import { GroupQueue, type Inheritance, type LeaseOptions } from './group-queue.ts';
 import type { GroupState } from './group-state.ts';
 import { Groups } from './groups.ts';
 import type { MessageReader } from './message.ts';
 import { Ownership, type OwnershipOptions } from './ownership.ts';
-import { type Change, PendingChanges } from './pending-changes.ts';
+import { PendingChanges } from './pending-changes.ts';
 import { PlaceMap } from './place-map.ts';
-import {
-  type Claim,
-  type GroupRecord,
-  type GroupRules,
-  type LogRanges,
-  noReplay,
-  type Place,
-  type PlacedRecord,
-  type QueueRecord,
-  type Token,
-  type UnknownLeases,
-} from './records.ts';
+import type { Claim, GroupRecord, Place, PlacedRecord, QueueRecord, Token, UnknownLeases } from './records.ts';
 import { slotOf } from './slots.ts';
 import { Timers } from './timers.ts';
 import { Voter } from './voter.ts';
@@ -292,7 +282,7 @@ export class Queues {
       this.#tenures.get(slotOf(group))?.queues.get(group)?.erased(place, now);
   }
 
-  /** There are new messages that the group may read. */
+  /** There may be new messages that the group can deliver. */
   #grew(group: string): void {
     const queue = this.#tenures.get(slotOf(group))?.queues.get(group);
     if (queue === undefined) return;
@@ -308,91 +298,31 @@ export class Queues {
   }
 
   #change(change: Change): void {
-    if (this.#changes.has(change.group)) {
-      if (!this.#changes.defer(change)) this.#refuse(change.ticket, 'too-many');
-    } else if (change.type === 'define') this.#define(change);
-    else if (change.type === 'remove') this.#remove(change);
-    else this.#replay(change);
-  }
-
-  #define({ ticket, group, rules: changes, skipBeforeMs }: Extract<QueueEvent, { type: 'define' }>): void {
-    this.#useQueue({ ticket, group }, (queue, tenure) => {
-      const { state } = queue;
-      const { isRemoved } = state;
-      const isNew = state.isEmpty || isRemoved;
-      const rules = { ...(isRemoved ? state.usualRules : state.rules), ...changes };
-      const isChange = !isSameReading(state.rules, rules);
-      if (isChange && (!queue.isIdle || (state.hasProgress && !isRemoved))) {
-        this.#refuse(ticket, 'different-topics');
-        return;
-      }
-      const records: GroupRecord[] = [{ kind: 'define', group, token: this.#nextToken(tenure), rules }];
-      // What the removed group has settled does not matter to the new one.
-      const replay = isRemoved ? this.#nextToken(tenure) : noReplay;
-      if (isRemoved) records.push(...state.replayRecords(replay, this.#publishedSince(0)), state.holdsEnded(replay));
-      const skips = skipBeforeMs !== undefined && isNew;
-      if (skips) {
-        const before = this.#ports.reader.before(skipBeforeMs);
-        const settled = Array.from(before, ([origin, size]) => ({ origin, ranges: [[0, size] as const] }));
-        records.push({ kind: 'settle', group, replay, settled });
-      }
-      // Many workers may define their group when they start.
-      const isRepetition = !isNew && !isChange && hasSameLimits(state.rules, rules);
-      if (!isRepetition) this.#changes.begin(group, isChange || skips);
-      this.#writeGroup(tenure, state, records, [], (confirmation) => {
-        if (!isRepetition) this.#changes.end(group);
-        // What was read so far followed the usual rules.
-        if ((isChange || skips) && confirmation !== 'lost') this.#unload(tenure, group);
-        else this.#touched.add(queue);
-        if (confirmation === 'held') this.#emit({ type: 'defined', ticket });
-        else this.#refuse(ticket, confirmation === 'failed' ? 'store-failed' : 'no-owner');
-      });
+    const { ticket, group } = change;
+    if (this.#changes.has(group)) {
+      if (!this.#changes.defer(change)) this.#refuse(ticket, 'too-many');
+      return;
+    }
+    this.#useQueue(change, (queue, tenure) => {
+      const nextToken = (): Token => this.#nextToken(tenure);
+      const plan = planChange(change, { queue, reader: this.#ports.reader, applied: this.#applied, nextToken });
+      if (typeof plan === 'string') this.#refuse(ticket, plan);
+      else if (plan.records.length === 0) this.#emit({ type: responseTo[change.type], ticket });
+      else this.#writeChange(tenure, queue.state, change, plan);
     });
   }
 
-  #remove({ ticket, group }: Extract<QueueEvent, { type: 'remove' }>): void {
-    this.#useQueue({ ticket, group }, (queue, tenure) => {
-      const { state } = queue;
-      if (state.isRemoved) this.#emit({ type: 'removed', ticket });
-      else if (!queue.exists) this.#refuse(ticket, 'no-group');
-      else {
-        const rules = { ...state.usualRules, topics: [] };
-        const record: GroupRecord = { kind: 'define', group, token: this.#nextToken(tenure), rules };
-        this.#changes.begin(group, false);
-        this.#writeGroup(tenure, state, [record], [], (confirmation) => {
-          this.#changes.end(group);
-          // Workers that wait ask once more, and learn of it.
-          if (confirmation !== 'lost') this.#unload(tenure, group);
-          if (confirmation === 'held') this.#emit({ type: 'removed', ticket });
-          else this.#refuse(ticket, confirmation === 'failed' ? 'store-failed' : 'no-owner');
-        });
-      }
-    });
-  }
-
-  #replay({ ticket, group, fromMs }: Extract<QueueEvent, { type: 'replay' }>): void {
-    this.#withQueue({ ticket, group }, (queue, tenure) => {
-      if (!queue.exists) {
-        this.#refuse(ticket, 'no-group');
-        return;
-      }
-      const records = queue.state.replayRecords(this.#nextToken(tenure), this.#publishedSince(fromMs));
-      this.#changes.begin(group, false);
-      this.#writeGroup(tenure, queue.state, records, [], (confirmation, now) => {
-        this.#changes.end(group);
-        if (confirmation === 'held') {
-          tenure.queues.get(group)?.readAgain(now);
-          this.#grew(group);
-          this.#emit({ type: 'replayed', ticket });
-        } else this.#refuse(ticket, confirmation === 'failed' ? 'store-failed' : 'no-owner');
-      });
-    });
-  }
-
-  #publishedSince(wallMs: number): LogRanges[] {
-    const before = this.#ports.reader.before(wallMs);
-    return Array.from(this.#applied, ([origin, size]) => {
-      return { origin, ranges: [[Math.min(size, before.get(origin) ?? 0), size]] };
+  #writeChange(tenure: Tenure, state: GroupState, { type, ticket, group }: Change, plan: ChangePlan): void {
+    const { records, changes } = plan;
+    if (changes !== 'nothing') this.#changes.begin(group, changes === 'reading');
+    this.#writeGroup(tenure, state, records, [], (confirmation, now) => {
+      if (changes !== 'nothing') this.#changes.end(group);
+      // What was read so far followed other rules. Workers that wait ask once more, and learn of the change.
+      if ((changes === 'reading' || changes === 'existence') && confirmation !== 'lost') this.#unload(tenure, group);
+      if (changes === 'progress' && confirmation === 'held') tenure.queues.get(group)?.readAgain(now);
+      this.#grew(group);
+      if (confirmation === 'held') this.#emit({ type: responseTo[type], ticket });
+      else this.#refuse(ticket, confirmation === 'failed' ? 'store-failed' : 'no-owner');
     });
   }
 
@@ -405,14 +335,11 @@ export class Queues {
   }
 
   /** Refuses requests about a group that was removed. Those during a change of its topics or order have to be repeated. */
-  #withQueue(
-    request: { readonly ticket: number; readonly group: string },
-    use: (queue: GroupQueue, tenure: Tenure) => void,
-  ): void {
-    this.#useQueue(request, (queue, tenure) => {
+  #withQueue(request: { readonly ticket: number; readonly group: string }, use: (queue: GroupQueue) => void): void {
+    this.#useQueue(request, (queue) => {
       if (this.#changes.changesReading(request.group)) this.#refuse(request.ticket, 'no-owner');
       else if (queue.state.isRemoved) this.#refuse(request.ticket, 'no-group');
-      else use(queue, tenure);
+      else use(queue);
     });
   }
 
@@ -589,15 +516,4 @@ export class Queues {
   #emit(effect: QueueEffect): void {
     this.#effects.push(effect);
   }
-}
-
-function hasSameLimits(a: GroupRules, b: GroupRules): boolean {
-  return a.maxAttempts === b.maxAttempts && a.maxInFlight === b.maxInFlight && a.isPaused === b.isPaused;
-}
-
-/** Whether two groups would deliver the same messages in the same order. */
-function isSameReading(a: GroupRules, b: GroupRules): boolean {
-  return (
-    a.isOrdered === b.isOrdered && a.topics.length === b.topics.length && a.topics.every((t) => b.topics.includes(t))
-  );
 }
