@@ -222,6 +222,8 @@ export class WorkerRequests implements QueueService {
         );
       case 'no-quorum':
         return noQuorum(driver);
+      case 'not-confirmed':
+        return notConfirmed();
       case 'not-owner':
       case 'no-owner': {
         if (!driver.hasQuorum) return noQuorum(driver);
@@ -276,7 +278,7 @@ function noOwner(group: string): GrapevineError {
 }
 
 function notConfirmed(): GrapevineError {
-  const found = `A majority of the voters has not confirmed this within ${confirmationMs / 1_000} s.`;
+  const found = 'A majority of the voters has not confirmed this in time.';
   return new GrapevineError('NO_QUORUM', `${found} It may still happen; repeating the request is harmless.`, {
     retryAfterSeconds: 1,
   });

@@ -114,6 +114,7 @@ export type QueueEvent =
  * - `not-owner`: the owner of the group is the node with the origin `owner`.
  * - `no-owner`: no owner is known, or it has not started yet.
  * - `no-quorum`: this node owns the group, but cannot reach a majority of the voters.
+ * - `not-confirmed`: the result depends on earlier records that a majority of the voters does not have yet.
  * - `different-topics`: the group exists with other topics or another order, which cannot change.
  * - `no-group`: the group was removed, or there is nothing to remove.
  * - `too-many`: too many workers are waiting.
@@ -123,6 +124,7 @@ export type Refusal =
   | 'not-owner'
   | 'no-owner'
   | 'no-quorum'
+  | 'not-confirmed'
   | 'different-topics'
   | 'no-group'
   | 'too-many'

@@ -5,7 +5,7 @@ import { Backlog } from './backlog.ts';
 import { clockTolerance } from './clock-tolerance.ts';
 import type { Confirmed } from './confirmations.ts';
 import { decide, type FailedMessage } from './decision.ts';
-import type { DeadLetter, Delivery, QueueEffect, Receipt, Refusal, Settlement } from './events.ts';
+import type { DeadLetter, Delivery, QueueEffect, Receipt, Refusal, Settlement, SettlementResult } from './events.ts';
 import type { GroupState } from './group-state.ts';
 import { Leases } from './leases.ts';
 import type { Lease, Message, MessageReader } from './message.ts';
@@ -180,16 +180,16 @@ export class GroupQueue {
     const gone: Message[] = [];
     const failed: FailedMessage[] = [];
     const accepted: Settlement[] = [];
-    const results = settlements.map((settlement) => {
+    const isAccepted = settlements.map((settlement) => {
       const { receipt, outcome } = settlement;
       const message = this.#held(receipt, now);
-      if (message === undefined) return this.#recent.has(settlement) ? 'settled' : 'late';
+      if (message === undefined) return false;
       accepted.push(settlement);
       this.#leases.end(message);
       if (outcome.kind === 'release' || outcome.kind === 'unreadable') {
         if (outcome.kind === 'unreadable') message.retryMs = now.monotonicMs + rereadMs;
         this.#release(message, now);
-        return 'settled';
+        return true;
       }
       if (outcome.kind === 'done') done.push(message);
       else if (outcome.kind === 'gone' || (outcome.kind === 'retry' && this.#ports.isGone(receipt))) gone.push(message);
@@ -198,14 +198,17 @@ export class GroupQueue {
         if (outcome.kind === 'reject') failed.push({ ...failure, isFinal: true });
         else failed.push({ ...failure, delayMs: outcome.delayMs ?? failure.delayMs });
       }
-      return 'settled';
+      return true;
     });
     this.#decide({ gone, done, failed }, now, (confirmation) => {
-      if (confirmation === 'held') this.#recent.add(accepted);
       if (confirmation === 'failed') this.#refuse(ticket);
-      else {
-        const isLost = confirmation === 'lost';
-        this.#ports.emit({ type: 'settled', ticket, results: isLost ? results.map(() => 'late') : results });
+      else if (confirmation === 'lost') {
+        this.#ports.emit({ type: 'settled', ticket, results: settlements.map(() => 'late') });
+      } else {
+        this.#recent.add(accepted);
+        const results = settlements.map((one, i) => (isAccepted[i] === true ? 'settled' : this.#earlierResult(one)));
+        if (results.every((result) => result !== undefined)) this.#ports.emit({ type: 'settled', ticket, results });
+        else this.#refuse(ticket, 'not-confirmed');
       }
     });
   }
@@ -463,6 +466,14 @@ export class GroupQueue {
     this.#leases.end(message);
     this.#settled(message, now);
     return undefined;
+  }
+
+  /** The result for a message that the worker does not have any more. Undefined while the end of its lease waits for the voters. */
+  #earlierResult(settlement: Settlement): SettlementResult | undefined {
+    if (this.#recent.has(settlement)) return 'settled';
+    const { state, lease } = this.#backlog.get(settlement.receipt) ?? {};
+    const isSameLease = lease !== undefined && compareTokens(lease.token, settlement.receipt.token) === 0;
+    return state === 'deciding' && isSameLease ? undefined : 'late';
   }
 
   /** A worker has the message already. */

@@ -101,6 +101,17 @@ describe('a work queue', () => {
     }
   });
 
+  it('does not call a repeated settlement late while the first one waits for the voters', () => {
+    const { node } = nodeWith({});
+    const [receipt] = node.lease();
+    const settlements = [{ receipt, outcome: { kind: 'done' } }];
+    const settle = () => ({ type: 'settle', ticket: node.nextTicket(), group: 'jobs', settlements });
+    const write = node.queues.step(settle(), node.now);
+    assert.partialDeepStrictEqual(node.request(settle()), { type: 'refused', why: 'not-confirmed' });
+    node.carryOut(write);
+    assert.equal(node.settle(receipt), 'settled');
+  });
+
   it('tells a worker that it is late if its message has become a dead letter meanwhile', () => {
     const { node } = nodeWith({});
     node.define({ maxAttempts: 1 });
