@@ -9,18 +9,21 @@ import type {
 } from '@grapevine/shared/contracts/queue-api.ts';
 import { deadLetterTopic, jobKeyOf } from '@grapevine/shared/contracts/queue-headers.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { toHex } from '@grapevine/shared/log/bytes.ts';
 import { hlcFromHex, hlcMs, hlcToHex } from '@grapevine/shared/log/hlc.ts';
 import { GroupState } from '../queues/group-state.ts';
 import type { Place } from '../queues/records.ts';
 import type { WaitingReason } from '../queues/waiting-reason.ts';
-import { unlessDamaged } from '../store/damage.ts';
+import { DataDamage, unlessDamaged } from '../store/damage.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
-import type { TopicPlace } from '../views/postings.ts';
+import { treeOf } from '../store/stored-log.ts';
+import type { PostedMessage, TopicPlace } from '../views/postings.ts';
 import type { StoredEntry } from '../views/stored-entry.ts';
 import type { Views } from '../views/views.ts';
 import { BacklogDepths } from './backlog-depths.ts';
 import type { QueueDriver, QueueNode } from './queue-driver.ts';
 import type { GroupFilter } from './queue-service.ts';
+import { topicAmong } from './topic-walk.ts';
 import { unsettledMessages } from './unsettled-messages.ts';
 
 export interface GroupReportsParts {
@@ -102,19 +105,37 @@ export class GroupReports {
   }
 
   /** Returns undefined if the message was settled or erased meanwhile. */
-  #describe(group: string, place: TopicPlace): WaitingMessage | undefined {
-    const { driver } = this.#parts;
+  #describe(group: string, place: PostedMessage): WaitingMessage | undefined {
+    const { driver, store } = this.#parts;
     const stored = this.#read(place);
     const waiting = driver.queues.explain(group, place, driver.now());
     if (stored === undefined || waiting === undefined) return undefined;
-    const { topic } = stored.entry;
-    const key = jobKeyOf(stored.entry) ?? null;
-    const { attempts = 0, reason } = driver.queues.state(group)?.failure(place) ?? {};
-    return { id: stored.id, topic, key, publishedMs: hlcMs(place.hlc), attempts, reason, ...this.#waiting(waiting) };
+    const state = this.#stateOf(group);
+    const { attempts = 0, reason } = state.failure(place) ?? {};
+    const history = { publishedMs: hlcMs(place.hlc), attempts, reason };
+    if (stored !== 'damaged') {
+      const { id, entry } = stored;
+      return { id, topic: entry.topic, key: jobKeyOf(entry) ?? null, ...history, ...this.#waiting(waiting) };
+    }
+    const id = this.#idOf(place);
+    const topic = topicAmong(store, state.rules.topics, place);
+    if (id === undefined || topic === undefined) return undefined;
+    const isDelivered = waiting.kind === 'in-flight' || waiting.kind === 'recording';
+    return { id, topic, key: null, ...history, ...(isDelivered ? this.#waiting(waiting) : { why: 'damaged' }) };
   }
 
-  #read({ origin, seq }: Place): StoredEntry | undefined {
-    return unlessDamaged(() => this.#parts.views.entry(origin, seq));
+  #read({ origin, seq }: Place): StoredEntry | 'damaged' | undefined {
+    try {
+      return this.#parts.views.entry(origin, seq);
+    } catch (error) {
+      if (error instanceof DataDamage) return 'damaged';
+      throw error;
+    }
+  }
+
+  /** The Merkle tree also has the ids of damaged messages. */
+  #idOf({ origin, seq }: Place): string | undefined {
+    return unlessDamaged(() => toHex(treeOf(this.#parts.store, origin).node(0, seq)));
   }
 
   #waiting(reason: WaitingReason): Pick<WaitingMessage, 'why' | 'atMs' | 'behind'> {
@@ -127,8 +148,8 @@ export class GroupReports {
       case 'scheduled':
         return { why: reason.kind, atMs: reason.atMs };
       case 'key': {
-        const behind = this.#read(reason.behind);
-        return behind === undefined ? { why: reason.kind } : { why: reason.kind, behind: behind.id };
+        const behind = this.#idOf(reason.behind);
+        return behind === undefined ? { why: reason.kind } : { why: reason.kind, behind };
       }
       default:
         return { why: reason.kind };

@@ -13,20 +13,13 @@ import type { Place } from '../queues/records.ts';
 import { DataDamage } from '../store/damage.ts';
 import { readHeads } from '../store/head-record.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
-import { postingKey } from '../store/keys.ts';
 import { segmentAt } from '../store/stored-log.ts';
 import { isHidden } from '../views/duplicates.ts';
-import {
-  compareMessages,
-  type PostedMessage,
-  postedRecords,
-  type TopicPlace,
-  walkBackward,
-} from '../views/postings.ts';
+import { compareMessages, type PostedMessage, type TopicPlace, walkBackward } from '../views/postings.ts';
 import type { LocalEntry } from '../wire/archived-record.ts';
 import { segmentFirstHlc } from '../wire/segment.ts';
 import type { RecentMessages } from './recent-messages.ts';
-import { entriesBefore, startAfter, walkUnsettled } from './topic-walk.ts';
+import { entriesBefore, startAfter, topicAmong, walkUnsettled } from './topic-walk.ts';
 
 /** Returns an entry by its place and the start of its segment; undefined if it has been erased. Throws `DataDamage`. */
 export type EntryReader = (origin: string, firstSeq: number, seq: number) => LocalEntry | undefined;
@@ -99,13 +92,9 @@ export class MessagePositions implements MessageReader {
     if (segment === 'damaged') return damagedAt({ origin, seq, hlc: 0n }, seq);
     if (segment === undefined) return undefined;
     const { firstSeq } = segment;
-    const firstHlc = segmentFirstHlc(segment);
-    const isPosted = topics.some((topic) => {
-      const posting = this.#reader.get('postings', postingKey(topic, { hlc: firstHlc, origin, firstSeq }));
-      return posting !== undefined && postedRecords(posting).includes(seq - firstSeq);
-    });
-    if (!isPosted) return undefined;
-    return this.#positionOf(topics, { hlc: firstHlc + BigInt(seq - firstSeq), origin, seq, firstSeq }, undefined);
+    const message = { hlc: segmentFirstHlc(segment) + BigInt(seq - firstSeq), origin, seq, firstSeq };
+    if (topicAmong(this.#reader, topics, message) === undefined) return undefined;
+    return this.#positionOf(topics, message, undefined);
   }
 
   #readRecent(topics: readonly string[], after: Vector): ReturnType<MessageReader['read']> | undefined {

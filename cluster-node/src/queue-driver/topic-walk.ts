@@ -3,8 +3,9 @@ import type { Place } from '../queues/records.ts';
 import { unlessDamaged } from '../store/damage.ts';
 import { readHeads } from '../store/head-record.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
+import { postingKey } from '../store/keys.ts';
 import { segmentAt } from '../store/stored-log.ts';
-import { compareMessages, type PostedMessage, type TopicPlace, walkForward } from '../views/postings.ts';
+import { compareMessages, type PostedMessage, postedRecords, type TopicPlace, walkForward } from '../views/postings.ts';
 import { segmentFirstHlc } from '../wire/segment.ts';
 
 /** After this many settled messages in a row, it is faster to look for the next one that is not settled. */
@@ -76,6 +77,19 @@ export function* walkTopics(
     yield message;
     heads[first] = walks[first]?.next().value ?? undefined;
   }
+}
+
+/** Returns which of these topics has a message. Unlike the message itself, this can be read while its segment is damaged. */
+export function topicAmong(
+  reader: KeyValueReader,
+  topics: readonly string[],
+  { hlc, origin, seq, firstSeq }: PostedMessage,
+): string | undefined {
+  const segment = { hlc: hlc - BigInt(seq - firstSeq), origin, firstSeq };
+  return topics.find((topic) => {
+    const posting = reader.get('postings', postingKey(topic, segment));
+    return posting !== undefined && postedRecords(posting).includes(seq - firstSeq);
+  });
 }
 
 /** A place before all entries that a vector does not cover; undefined if it covers everything. Clock values ascend within a log. */

@@ -124,19 +124,8 @@ export const waitingMessageSchema = z.object({
   publishedMs: z.number(),
   /** Failed attempts. */
   attempts: count,
-  why: z.enum([
-    'no-worker',
-    'in-flight',
-    'recording',
-    'retry',
-    'scheduled',
-    'key',
-    'previous-owner',
-    'repair',
-    'in-flight-limit',
-    'paused',
-    'backlog',
-  ]),
+  /** Not an enumeration, because a node of the next release may give other reasons. */
+  why: z.string(),
   atMs: z.number().optional(),
   /** Why the last attempt failed. */
   reason: z.string().optional(),

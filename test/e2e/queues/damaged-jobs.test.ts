@@ -19,7 +19,7 @@ test('damaged jobs wait for their repair, and keep their time, group, key and at
     client.publish(caller, { messages: messages.map((message) => ({ topic: 'jobs', ...message })), acks: 2 });
   const lease = async (waitMs) => (await queues.lease(caller, 'jobs', { count: 10, waitMs })).jobs;
   const describe = (jobs) => jobs.map(({ message, attempt }) => [message.body, message.key, attempt]);
-  await publish(
+  const { results } = await publish(
     { body: 'damaged: next week', headers: { 'grapevine-delay-ms': '604800000' } },
     { body: 'damaged: for others', headers: { 'grapevine-group': 'others' } },
     { body: 'damaged: now', key: 'ada' },
@@ -30,7 +30,12 @@ test('damaged jobs wait for their repair, and keep their time, group, key and at
   await flipBitIn(join(dataDir, 'node-1'), 'damaged: ');
 
   assert.deepEqual(describe(await until('a job comes', () => lease(20_000))), [['sound', null, 1]]);
-  assert.equal((await queues.inspect(caller, 'jobs', { limit: 10 })).depth, 4);
+  const { depth, unsettled } = await queues.inspect(caller, 'jobs', { limit: 10 });
+  assert.deepEqual([depth, unsettled.map(({ why }) => why)], [4, ['damaged', 'damaged', 'damaged', 'in-flight']]);
+  assert.partialDeepStrictEqual(
+    unsettled,
+    results.map(({ id }) => ({ id, topic: 'jobs', key: null })),
+  );
   process.kill(nodes[1].pid, 'SIGCONT');
   const repaired = await until('the repaired job comes', async () => describe(await lease(20_000)).at(0));
   assert.deepEqual([repaired, ...describe(await lease(0))], [['damaged: now', 'ada', 1]]);

@@ -78,6 +78,12 @@ function Why({ message: { why, until, behind } }: { readonly message: UnsettledM
           )}
         </>
       );
+    case 'damaged':
+      return (
+        <>
+          <Badge tone="unreachable" words="its repair" />: it is damaged on the node that delivers it
+        </>
+      );
     case 'repair':
       return (
         <>

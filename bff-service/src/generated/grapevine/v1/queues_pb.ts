@@ -725,8 +725,8 @@ export type UnsettledMessage = Message<"grapevine.v1.UnsettledMessage"> & {
 
   /**
    * Why it is not delivered now: `no-worker`, `in-flight`, `recording`, `retry`, `scheduled`, `key` (an earlier message with its key is not settled),
-   * `previous-owner` (a worker may still have a message with its key), `repair` (an earlier message is damaged and may have its key),
-   * `in-flight-limit`, `paused` or `backlog`.
+   * `previous-owner` (a worker may still have a message with its key), `damaged` (it waits for its own repair),
+   * `repair` (an earlier message is damaged and may have its key), `in-flight-limit`, `paused` or `backlog`.
    *
    * @generated from field: string why = 5;
    */
