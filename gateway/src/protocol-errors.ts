@@ -29,12 +29,14 @@ export function handleProtocolErrors(server: EdgeServer, pipelining: Pipelining,
     refused.add(socket);
     // The request before the error may have its response already.
     Http1Response.endDue();
+    // The client has only gone away.
+    if (error.code === 'ECONNRESET') return void socket.destroy();
     const problem = errorFor(error);
     const current = pipelining.latest(socket);
     if (current !== undefined) current.request.context.errorCode = problem.code;
     const cannotRespond = current !== undefined && (!current.started || current.response.headersSent);
     log.debug({ code: problem.code, reason: error.code }, 'a connection broke the protocol');
-    if (cannotRespond || !socket.writable || error.code === 'ECONNRESET') socket.destroy();
+    if (cannotRespond || !socket.writable) socket.destroy();
     else sendError(socket, problem);
   });
   server.on('connect', (_request, socket) => {

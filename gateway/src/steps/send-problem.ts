@@ -16,7 +16,9 @@ export function problemSender(log: Logger): (thrown: unknown, request: EdgeReque
     const error = toGrapevineError(thrown);
     const { context } = request;
     context.errorCode = error.code;
-    if (error.status >= 500) {
+    // A stop ends every long poll in this way.
+    const isExpected = context.isStopping && error.code === 'UNAVAILABLE';
+    if (error.status >= 500 && !isExpected) {
       const level = error.code === 'INTERNAL' ? 'error' : 'warn';
       log[level](
         { requestId: context.requestId, upstream: context.tried.at(-1)?.url, code: error.code, err: error.cause },

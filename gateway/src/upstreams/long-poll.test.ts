@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { connect } from 'node:net';
 import { test } from 'node:test';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { startRunningGateway } from '../testing/running-gateway.ts';
@@ -44,6 +45,20 @@ test('a long poll does not delay the stop of the gateway, and its client is told
   const stopped = gateway.stop();
   assert.equal((await (await response).json()).code, 'UNAVAILABLE');
   await stopped;
+  assert.deepEqual(
+    gateway.logs.filter(({ level }) => level === 'warn'),
+    [],
+  );
+});
+
+test('a client that resets its connection during a long poll is not logged as a bad request', async (t) => {
+  const { gateway, polls } = await gatewayWithPolls(t);
+  const socket = connect(Number(new URL(gateway.url).port), '127.0.0.1');
+  socket.write(`GET /poll HTTP/1.1\r\nhost: localhost\r\nauthorization: Bearer ${await gateway.token()}\r\n\r\n`);
+  await until('the poll waits', () => polls.open === 1);
+  socket.resetAndDestroy();
+  const { code } = await until('the log has it', () => gateway.logs.find(({ status }) => status === 499));
+  assert.equal(code, undefined);
 });
 
 test('a half-open breaker does not wait for the result of a long poll', async (t) => {
