@@ -50,12 +50,13 @@ function planDefinition(change: Extract<Change, { type: 'define' }>, ports: Chan
   // What the removed group has settled does not matter to the new one.
   const replay = isRemoved ? ports.nextToken() : noReplay;
   if (isRemoved) records.push(...state.replayRecords(replay, publishedSince(0, ports)), state.holdsEnded(replay));
-  if (change.skipBeforeMs !== undefined && isNew) {
-    const before = ports.reader.before(change.skipBeforeMs);
-    const settled = Array.from(before, ([origin, size]) => ({ origin, ranges: [[0, size] as const] }));
-    return { records: [...records, { kind: 'settle', group, replay, settled }], changes: 'reading' };
+  const skipped = isNew && change.skipBeforeMs !== undefined ? ports.reader.before(change.skipBeforeMs) : undefined;
+  if (skipped !== undefined) {
+    const settled = Array.from(skipped, ([origin, size]) => ({ origin, ranges: [[0, size] as const] }));
+    records.push({ kind: 'settle', group, replay, settled });
   }
   if (readsOtherwise) return { records, changes: 'reading' };
+  if (skipped !== undefined) return { records, changes: 'progress' };
   return { records, changes: !isNew && hasSameLimits(state.rules, rules) ? 'nothing' : 'limits' };
 }
 
@@ -84,7 +85,7 @@ function hasSameLimits(a: GroupRules, b: GroupRules): boolean {
 }
 
 /** Whether two groups would deliver the same messages in the same order. */
-function isSameReading(a: GroupRules, b: GroupRules): boolean {
+export function isSameReading(a: GroupRules, b: GroupRules): boolean {
   return (
     a.isOrdered === b.isOrdered && a.topics.length === b.topics.length && a.topics.every((t) => b.topics.includes(t))
   );

@@ -11,7 +11,15 @@ import { Leases } from './leases.ts';
 import type { Lease, Message, MessageReader } from './message.ts';
 import type { PlaceMap } from './place-map.ts';
 import { RecentSettlements } from './recent-settlements.ts';
-import { compareTokens, type Failure, type GroupRecord, type Hold, type Place, type Token } from './records.ts';
+import {
+  compareTokens,
+  type Failure,
+  type GroupRecord,
+  type GroupRules,
+  type Hold,
+  type Place,
+  type Token,
+} from './records.ts';
 import { RepairWait } from './repair-wait.ts';
 import { maxRetryDelayMs, retryDelayMs } from './retry-delay.ts';
 import { Schedule } from './schedule.ts';
@@ -83,6 +91,8 @@ const catchUpMs = 300_000;
  * down. If the owner dies, the next one repeats them, except those that were settled, have failed or were extended.
  */
 export class GroupQueue {
+  /** The rules of the group when this object was made, whose topics and order it keeps. */
+  readonly firstRules: GroupRules;
   readonly #options: LeaseOptions;
   readonly #ports: GroupQueuePorts;
   readonly #backlog: Backlog;
@@ -94,8 +104,11 @@ export class GroupQueue {
   #wants: Want[] = [];
   /** Messages in the states `leased` and `deciding`. */
   #inFlight = 0;
+  /** Monotonic time at which messages are read again that no worker will get, because the disk refused their settlement. */
+  #dropAgainMs = Number.POSITIVE_INFINITY;
 
   constructor(options: LeaseOptions, ports: GroupQueuePorts, inherited: Inheritance) {
+    this.firstRules = ports.state.rules;
     this.#options = options;
     this.#ports = ports;
     this.#inherited = inherited;
@@ -154,6 +167,10 @@ export class GroupQueue {
     // Without the right, another owner may have extended these leases, and a failed attempt would end them there too.
     if (mayDeliver) this.#endLeases(now);
     if (this.#wants.length === 0) return;
+    if (now.monotonicMs >= this.#dropAgainMs) {
+      this.#dropAgainMs = Number.POSITIVE_INFINITY;
+      this.#backlog.restart();
+    }
     this.load(now);
     if (mayDeliver && !this.state.rules.isPaused) this.#deliver(now);
     this.#wants = this.#wants.filter(({ ticket, deadlineMs }) => {
@@ -169,6 +186,7 @@ export class GroupQueue {
     let atMs = mayDeliver ? this.#leases.wakeAtMs : Number.POSITIVE_INFINITY;
     if (this.#wants.length === 0) return atMs;
     if (this.#backlog.hasMore(now.wallMs)) return now.monotonicMs;
+    atMs = Math.min(atMs, this.#dropAgainMs);
     for (const { deadlineMs } of this.#wants) atMs = Math.min(atMs, deadlineMs);
     if (!mayDeliver || this.state.rules.isPaused || this.#isFull) return atMs;
     const skippedMs = now.monotonicMs + this.#backlog.skippedFromMs - now.wallMs;
@@ -222,6 +240,7 @@ export class GroupQueue {
       if (message?.lease === undefined) return 0;
       const { lease } = message;
       this.#leases.extend(message, lease, Math.min(now.monotonicMs + leaseMs, lease.sinceMs + maxLeaseMs));
+      lease.isRecorded = true;
       holds.push(holdOf(message, lease, now));
       return lease.untilMs;
     });
@@ -252,6 +271,8 @@ export class GroupQueue {
       else expired.push({ message, attempts, reason: 'expired', isFinal: true, endsRepetition: true, delayMs: 0 });
     }
     this.#decide({ gone, failed: expired }, now, (confirmation) => {
+      // Others may come before an expired message that have not been read yet.
+      if (confirmation === 'failed') this.#backlog.restart();
       const count = confirmation === 'held' ? expired.length + gone.length : 0;
       this.#ports.emit({ type: 'expired', ticket, count });
     });
@@ -312,12 +333,15 @@ export class GroupQueue {
   /** Settles messages that no worker has or will get. */
   #drop(gone: readonly Message[], now: Now): void {
     for (const message of gone) this.#withhold(message);
-    this.#decide({ gone }, now, () => {});
+    this.#decide({ gone }, now, (confirmation, { monotonicMs }) => {
+      if (confirmation === 'failed') this.#dropAgainMs = Math.min(this.#dropAgainMs, monotonicMs + rewriteMs);
+    });
   }
 
   /** No worker gets the message while a record about it is written. */
   #withhold(message: Message): void {
     message.state = 'deciding';
+    message.lease = undefined;
     this.#inFlight++;
   }
 
@@ -335,7 +359,8 @@ export class GroupQueue {
   #release(message: Message, now: Now): void {
     this.#inFlight--;
     this.#schedule.add(message, now);
-    const hold = this.state.hold(message.position);
+    const { lease, position } = message;
+    const hold = lease?.isRecorded === true ? holdOf(message, lease, now) : this.state.hold(position);
     if (hold === undefined || hold.leaseMs === 0) return;
     const holds = [{ ...hold, token: this.#ports.nextToken(), heldMs: 0, leaseMs: 0 }];
     this.#ports.write([{ kind: 'hold', group: this.group, replay: this.state.replay, holds }], [], () => {});
@@ -468,12 +493,12 @@ export class GroupQueue {
     return undefined;
   }
 
-  /** The result for a message that the worker does not have any more. Undefined while the end of its lease waits for the voters. */
+  /** The result for a message that the worker does not have any more. Undefined while the end of its lease is not confirmed. */
   #earlierResult(settlement: Settlement): SettlementResult | undefined {
     if (this.#recent.has(settlement)) return 'settled';
     const { state, lease } = this.#backlog.get(settlement.receipt) ?? {};
     const isSameLease = lease !== undefined && compareTokens(lease.token, settlement.receipt.token) === 0;
-    return state === 'deciding' && isSameLease ? undefined : 'late';
+    return state !== 'waiting' && isSameLease ? undefined : 'late';
   }
 
   /** A worker has the message already. */
@@ -494,11 +519,14 @@ export class GroupQueue {
       position.repetition === undefined || isGone(position)
         ? Number.POSITIVE_INFINITY
         : reader.nextRunMs(position.repetition, Math.max(runMs, now.wallMs - catchUpMs));
+    const { replay } = state;
     const { settled, retried, records, deadLetters } = decide(state, gone, done, failed, now, nextRunMs);
     this.#ports.write(records, deadLetters, (confirmation, then) => {
       if (confirmation === 'held') {
         for (const message of settled) this.#settled(message, then);
         for (const { message, failure } of retried) this.#retry(message, failure, then);
+        // The records do not count for messages that were replayed meanwhile.
+        if (compareTokens(state.replay, replay) !== 0) this.readAgain(then);
       } else if (confirmation === 'failed') {
         for (const message of settled) this.#restore(message, then);
         for (const { message } of retried) this.#restore(message, then);
@@ -523,14 +551,12 @@ export class GroupQueue {
     this.#schedule.add(message, now);
   }
 
-  /** The disk refused the records, so the message is in the same state as before. */
+  /** The disk refused the records, so the worker keeps the message. Without a worker, it has to be read again. */
   #restore(message: Message, now: Now): void {
     const { lease } = message;
     if (lease === undefined) {
       this.#inFlight--;
-      // Others may come before an expired message that have not been read yet.
       this.#remove(message, now);
-      this.#backlog.restart();
     } else this.#leases.start(message, { ...lease, untilMs: Math.max(lease.untilMs, now.monotonicMs + rewriteMs) });
   }
 }

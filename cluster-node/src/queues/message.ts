@@ -59,6 +59,8 @@ export interface Lease {
   /** Monotonic time of the first delivery under this token. */
   readonly sinceMs: number;
   untilMs: number;
+  /** Whether this owner has written it down, or is doing so. */
+  isRecorded?: boolean;
 }
 
 /**

@@ -250,8 +250,8 @@ export class Ownership {
       tenure.state = 'claiming';
       this.#askNow(nowMs);
     } else if (state === 'writing' && nowMs >= tenure.claimedMs + this.#options.voteMs) {
-      // The claim was not written. If it still reaches the disk, the next one is higher.
-      this.#tenures.delete(claim.slot);
+      // The disk has refused the claim, or is slow. It stays until the same one can be made again, so that whichever is written first counts.
+      if (nowMs >= this.#claimableMs(claim.slot)) this.#tenures.delete(claim.slot);
     } else if (state === 'claiming' && tenure.majorityMs !== undefined) {
       tenure.state = 'waiting';
       this.#review(tenure, nowMs);

@@ -68,6 +68,14 @@ it('a definition that is confirmed after a long time does not end the leases of 
   assert.equal(node.settle(delivery), 'settled');
 });
 
+it('a definition that skips old messages leaves workers their jobs', () => {
+  const node = new SingleNode();
+  node.publish({});
+  const [delivery] = node.lease();
+  assert.equal(node.define({}, { skipBeforeMs: node.now.wallMs - 3_600_000 }), 'defined');
+  assert.deepEqual([node.lease(), node.settle(delivery)], [[], 'settled']);
+});
+
 it('a worker that asks during a change of the topics does not settle messages of the new ones', () => {
   const node = new SingleNode();
   node.publish({ topic: 'new' }, { onlyGroup: 'others' });

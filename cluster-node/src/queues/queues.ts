@@ -5,7 +5,7 @@ import { ClaimBoard } from './claim-board.ts';
 import { clockTolerance } from './clock-tolerance.ts';
 import { Confirmations, type Confirmed } from './confirmations.ts';
 import type { DeadLetter, QueueEffect, QueueEvent, Refusal } from './events.ts';
-import { type Change, type ChangePlan, planChange, responseTo } from './group-changes.ts';
+import { type Change, type ChangePlan, isSameReading, planChange, responseTo } from './group-changes.ts';
 import { GroupQueue, type Inheritance, type LeaseOptions } from './group-queue.ts';
 import type { GroupState } from './group-state.ts';
 import { Groups } from './groups.ts';
@@ -148,7 +148,7 @@ export class Queues {
 
   /** The groups that the log mentions or that have workers at this node. */
   groups(): readonly string[] {
-    const hasWorkers = (group: string) => this.#tenures.get(slotOf(group))?.queues.get(group)?.isIdle === false;
+    const hasWorkers = (group: string) => this.#queueOf(group)?.isIdle === false;
     return this.#groups.names().filter((group) => this.state(group)?.isEmpty === false || hasWorkers(group));
   }
 
@@ -159,8 +159,7 @@ export class Queues {
 
   /** Returns why a message is not delivered now. Only the owner of the group knows; others return undefined. */
   explain(group: string, place: Place, now: Now): WaitingReason | undefined {
-    const tenure = this.#tenures.get(slotOf(group));
-    return tenure?.queues.get(group)?.explain(place, now);
+    return this.#queueOf(group)?.explain(place, now);
   }
 
   /** Returns how many messages of a group workers have. Only the owner knows; others return undefined. */
@@ -207,7 +206,7 @@ export class Queues {
       case 'wake':
         break;
       case 'flushed':
-        return this.#flushed(event);
+        return this.#flushed(event, now);
       case 'log-replaced':
         this.#logReplaced(event, now);
         return true;
@@ -234,7 +233,7 @@ export class Queues {
         this.#lease(event, now);
         break;
       case 'cancel':
-        this.#tenures.get(slotOf(event.group))?.queues.get(event.group)?.cancel(event.ticket);
+        this.#queueOf(event.group)?.cancel(event.ticket);
         break;
       case 'settle':
         this.#withQueue(event, (queue) => queue.settle(event.ticket, event.settlements, now));
@@ -253,10 +252,11 @@ export class Queues {
     return false;
   }
 
-  #flushed({ sizes, records, topics, written }: Extract<QueueEvent, { type: 'flushed' }>): boolean {
+  #flushed({ sizes, records, topics, written }: Extract<QueueEvent, { type: 'flushed' }>, now: Now): boolean {
     for (const { origin, size } of sizes) this.#applied.set(origin, size);
     this.load(records);
     const { name, origin } = this.#options;
+    for (const placed of records) if (placed.origin !== origin) this.#noteLateChange(placed.record, now);
     this.#confirmations.held(name, this.#applied.get(origin) ?? 0);
     for (const { writeId, size } of written) this.#confirmations.written(writeId, size);
     for (const topic of topics) {
@@ -264,6 +264,17 @@ export class Queues {
       for (const { group } of this.#groups.reading(topic)) this.#grew(group);
     }
     return records.some(({ record }) => record.kind === 'claim' || record.kind === 'release');
+  }
+
+  /** A change that the previous owner could not confirm can arrive at any time. */
+  #noteLateChange(record: QueueRecord, now: Now): void {
+    if (record.kind !== 'define' && record.kind !== 'replay') return;
+    const tenure = this.#tenures.get(slotOf(record.group));
+    const queue = tenure?.queues.get(record.group);
+    if (tenure === undefined || queue === undefined) return;
+    this.#touched.add(queue);
+    if (record.kind === 'replay') queue.readAgain(now);
+    else if (!isSameReading(queue.firstRules, queue.state.rules)) this.#unload(tenure, record.group);
   }
 
   /** Other messages are in the places of those that were read. */
@@ -278,13 +289,14 @@ export class Queues {
   }
 
   #erased(topic: string, place: Place, now: Now): void {
-    for (const group of this.needing(topic, place))
-      this.#tenures.get(slotOf(group))?.queues.get(group)?.erased(place, now);
+    for (const group of this.needing(topic, place)) {
+      if (!this.#changes.changesReading(group)) this.#queueOf(group)?.erased(place, now);
+    }
   }
 
   /** There may be new messages that the group can deliver. */
   #grew(group: string): void {
-    const queue = this.#tenures.get(slotOf(group))?.queues.get(group);
+    const queue = this.#queueOf(group);
     if (queue === undefined) return;
     queue.grew();
     this.#touched.add(queue);
@@ -318,7 +330,7 @@ export class Queues {
     this.#writeGroup(tenure, state, records, [], (confirmation, now) => {
       if (changes !== 'nothing') this.#changes.end(group);
       // What was read so far followed other rules. Workers that wait ask once more, and learn of the change.
-      if ((changes === 'reading' || changes === 'existence') && confirmation !== 'lost') this.#unload(tenure, group);
+      if ((changes === 'reading' || changes === 'existence') && confirmation === 'held') this.#unload(tenure, group);
       if (changes === 'progress' && confirmation === 'held') tenure.queues.get(group)?.readAgain(now);
       this.#grew(group);
       if (confirmation === 'held') this.#emit({ type: responseTo[type], ticket });
@@ -428,6 +440,11 @@ export class Queues {
     this.#timers.delete(queue);
     this.#idleSinceMs.delete(queue);
     this.#groups.forget(queue.state);
+  }
+
+  /** Returns the queue of a group if it is in memory. */
+  #queueOf(group: string): GroupQueue | undefined {
+    return this.#tenures.get(slotOf(group))?.queues.get(group);
   }
 
   #queueIn(tenure: Tenure, group: string): GroupQueue {
