@@ -95,6 +95,8 @@ export interface Call {
   readonly waitsMs?: number;
   /** Whether the node waits for something that may not happen, such as the next job. The duration then says nothing about the node. */
   readonly isLongPoll?: boolean;
+  /** Whether the call ends as soon as its node hangs. Default: true if it can wait and is repeatable. */
+  readonly endsIfHung?: boolean;
 }
 
 /** What to request from a stream. */
@@ -285,7 +287,8 @@ export class ClusterCalls {
     const startedMs = this.clock.monotonicMs();
     const elapsedMs = (): number => this.clock.monotonicMs() - startedMs;
     // Detecting a hung node helps only if the call can be retried.
-    using watch = (call.waitsMs ?? 0) > 0 && call.repeatable ? channel.hangs.watch(caller.signal) : undefined;
+    const endsIfHung = call.endsIfHung ?? ((call.waitsMs ?? 0) > 0 && call.repeatable === true);
+    using watch = endsIfHung ? channel.hangs.watch(caller.signal) : undefined;
     // Workers that wait put no load on the node.
     if (!isLongPoll) channel.health.begin();
     try {

@@ -45,6 +45,20 @@ test('a worker continues at the new owner when the one that it knows has lost it
   assert.deepEqual(script, []);
 });
 
+test('after an owner has used up the time of a call, the next call may go to any node', async (t) => {
+  const notOwner = new GrapevineError('NOT_OWNER', 'Another node.', { extensions: { owner: 'node-0' } });
+  let calls = 0;
+  await using node = await startScriptedNode((request, response) => {
+    if (request.url === '/healthz') response.end('{}');
+    else if (++calls === 1) sendProblem(request, response, notOwner);
+  });
+  const client = clientFor([node.url]);
+  t.after(() => client.stop());
+  const lease = () => client.queues.lease({ ...ada, deadlineMs: performance.now() + 1_000 }, 'jobs', {});
+  await assert.rejects(lease(), { message: /from the node node-0/ });
+  await assert.rejects(lease(), ({ message }) => !message.includes('node-0'));
+});
+
 test('an owner that cannot be reached is no reason for a gateway to reject other requests', async (t) => {
   await using node = await startScriptedNode((_request, response) => response.destroy());
   const client = clientFor([node.url]);

@@ -142,7 +142,8 @@ export class QueueCalls {
     for (;;) {
       const owner = this.#owners.get(group);
       try {
-        const target = owner === undefined ? { ...callNow(), avoid } : { ...callNow(), node: owner };
+        // Another node replaces a hung owner long before the call's time is up.
+        const target = { ...callNow(), ...(owner === undefined ? { avoid } : { node: owner }), endsIfHung: true };
         const { node, body } = await this.#calls.find({ ...caller, deadlineMs }, schema, target);
         if (body !== undefined) return body;
         this.#owners.delete(group);
@@ -152,8 +153,8 @@ export class QueueCalls {
         const isGone = owner !== undefined && next === undefined && isUnreachable(error);
         const isLate = clock.monotonicMs() + searchMs >= deadlineMs || caller.signal?.aborted === true;
         if (next === undefined && !isGone) throw error;
-        if (isLate) throw next === undefined ? error : stillChanging(group);
         this.#remember(group, next);
+        if (isLate) throw next === undefined ? error : stillChanging(group);
         // The other nodes name the last owner until they notice that it has stopped.
         if (isGone || next === lastAsked) await pause(searchMs, caller.signal);
         lastAsked = next ?? owner;
