@@ -35,6 +35,9 @@ export interface HealthCheckPorts {
 /** Share of the interval before the first check: a gateway with a wrong key must not appear ready for long. */
 const firstCheckShare = 0.1;
 
+/** Consecutive checks without a single byte from an instance after which it counts as hung. With the usual times, less than a job's lease. */
+const hungAfter = 3;
+
 /** Regularly checks the health of an instance, whether or not it gets requests. */
 export class HealthCheck {
   readonly #instance: UpstreamInstance;
@@ -44,6 +47,8 @@ export class HealthCheck {
   #timer: NodeJS.Timeout | undefined;
   #attempt: Attempt | undefined;
   #contraryResults = 0;
+  /** Consecutive checks that timed out, while the HTTP/2 connections stayed at this number of bytes. */
+  #silence = { checks: 0, bytesRead: 0 };
 
   constructor(instance: UpstreamInstance, options: HealthCheckOptions, ports: HealthCheckPorts) {
     this.#instance = instance;
@@ -65,14 +70,15 @@ export class HealthCheck {
   }
 
   async #check(): Promise<void> {
-    const passed = await this.#probe();
+    const result = await this.#probe();
     // Stopped during the check.
     if (this.#timer === undefined) return;
-    this.#record(passed);
+    this.#record(result === 'passed');
+    this.#endCallsIfHung(result === 'timeout');
     this.#schedule();
   }
 
-  async #probe(): Promise<boolean> {
+  async #probe(): Promise<'passed' | 'failed' | 'timeout'> {
     const { path, timeoutMs } = this.#options;
     const ignore = (): void => {};
     // The results of checks do not count for the breaker.
@@ -92,13 +98,22 @@ export class HealthCheck {
       if ('cancel' in response.body) response.body.cancel();
       this.#instance.distrust = response.status < 500 ? undefined : distrustIn(response);
       if (response.status < 400) this.#instance.release = releaseIn(response);
-      return response.status < 400;
+      return response.status < 400 ? 'passed' : 'failed';
     } catch (error) {
       // The gateway does not accept the certificate of the instance.
       const isDistrust = error instanceof GrapevineError && error.code === 'INTERNAL_AUTH_FAILED';
       this.#instance.distrust = isDistrust ? error.message : undefined;
-      return false;
+      return error instanceof GrapevineError && error.code === 'UPSTREAM_TIMEOUT' ? 'timeout' : 'failed';
     }
+  }
+
+  /** Calls have no idle timeout, so their clients would stay with a hung instance. A busy one misses checks too, but still sends something. */
+  #endCallsIfHung(hasTimedOut: boolean): void {
+    const { http2 } = this.#instance;
+    const { bytesRead } = http2;
+    const before = bytesRead === this.#silence.bytesRead ? this.#silence.checks : 0;
+    this.#silence = { checks: hasTimedOut ? before + 1 : 0, bytesRead };
+    if (this.#silence.checks >= hungAfter) http2.destroy();
   }
 
   /** `#contraryResults` counts consecutive results that contradict the current state. */

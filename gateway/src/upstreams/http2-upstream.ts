@@ -60,6 +60,12 @@ export class Http2Upstream implements Upstream {
     }
   }
 
+  /** What the open connections have received, in bytes. */
+  get bytesRead(): number {
+    return this.#connections.values().reduce((sum, connection) => sum + connection.bytesRead, 0);
+  }
+
+  /** Closes all connections. The next request opens a new one. */
   destroy(): void {
     for (const { session } of this.#connections) session.destroy();
   }
@@ -105,6 +111,10 @@ class Connection {
 
   get hasRoom(): boolean {
     return this.#open < this.#limit && !this.session.closed && !this.session.destroyed;
+  }
+
+  get bytesRead(): number {
+    return this.session.destroyed ? 0 : this.session.socket.bytesRead;
   }
 
   request({ method, path, headers, body }: HttpRequestOptions): ClientHttp2Stream {

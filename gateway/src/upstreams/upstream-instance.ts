@@ -67,6 +67,8 @@ export class UpstreamInstance implements AttemptOwner {
   /** Whether its host can be reached. */
   readonly host: HostWatch;
   readonly idleTimeouts: IdleTimeouts;
+  /** Its connections for calls of gRPC and similar protocols. */
+  readonly http2: Http2Upstream;
   /** Result of the last health checks; true without any. */
   healthy = true;
   /** Why it rejected the gateway's identity in the last health check; undefined if it did not. */
@@ -93,12 +95,13 @@ export class UpstreamInstance implements AttemptOwner {
     this.#ejection = new Ejection(options.ejection);
     const certificates = url.startsWith('https:') ? tls : undefined;
     const connect = connector({ timeoutMs: options.connectMs, tls: certificates, lookup: guardedLookup });
+    this.http2 = new Http2Upstream(url, { connectMs: options.connectMs, tls: certificates });
     this.#engines = {
       dispatch: new HttpClient(url, { connect, clock }),
       proxy: new ProxyUpstream(url, certificates),
-      http2: new Http2Upstream(url, { connectMs: options.connectMs, tls: certificates }),
+      http2: this.http2,
     };
-    this.#probes = options.speaksHttp2 ? this.#engines.http2 : new HttpClient(url, { connect, clock });
+    this.#probes = options.speaksHttp2 ? this.http2 : new HttpClient(url, { connect, clock });
     this.#breaker = new Breaker(options.breaker);
   }
 
