@@ -64,6 +64,11 @@ describe('ambiguous requests are rejected', () => {
     }
   });
 
+  test('a list of hosts, with the remedy for clients of gRPC', async () => {
+    const { text } = await send('GET /web/x HTTP/1.1', 'Host: 10.0.0.1:80%2C10.0.0.2:80\r\n');
+    assert.match(text, /^HTTP\/1.1 400 .*grpc\.default_authority/s);
+  });
+
   const targets = [
     'http://evil.example/web/x',
     '*',

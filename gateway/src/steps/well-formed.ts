@@ -30,7 +30,11 @@ export function wellFormed(): Step {
 
 function checkHost({ headers: { host }, httpVersion }: EdgeRequest): void {
   if (host === undefined ? httpVersion === '1.0' : hostPattern.test(host)) return;
-  throw new GrapevineError('BAD_REQUEST', 'The Host header is missing or is not a host name with an optional port.');
+  const found = 'The Host header is missing or is not a host name with an optional port.';
+  // Clients of gRPC send a target with several addresses as it is.
+  const isList = /,|%2C/i.test(host ?? '');
+  const remedy = 'It names several hosts; in a gRPC client, set the option grpc.default_authority to one.';
+  throw new GrapevineError('BAD_REQUEST', isList ? `${found} ${remedy}` : found);
 }
 
 function checkTransferCoding({ headers }: EdgeRequest): void {

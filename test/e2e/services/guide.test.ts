@@ -1,6 +1,7 @@
 /** The examples of docs/services.md and docs/queues.md, run as they are printed. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { readFile, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import process from 'node:process';
@@ -81,6 +82,23 @@ test('the Python program publishes by a stream', async () => {
     (await shell.run(`/usr/bin/python3 ${await programIn('python', 'readings.py')}`)).trim(),
     'the last one is 999',
   );
+});
+
+test('the Python worker does its jobs, and stops cleanly', async () => {
+  const client = new MobileClient(cluster.gateway, cluster.tokens.mobile);
+  await client.publish({ topic: 'invoices', body: 'in Python' });
+  const env = { ...environment, PYTHONPATH: folder };
+  const child = spawn('/usr/bin/python3', [join(root, 'examples/python/worker.py')], { cwd: folder, env });
+  resources.defer(() => void child.kill('SIGKILL'));
+  let printed = '';
+  for (const output of [child.stdout, child.stderr]) output.on('data', (text) => (printed += String(text)));
+  const closed = once(child, 'close');
+  await until('the worker has the job', () => printed !== '');
+  child.kill('SIGTERM');
+  assert.deepEqual([await closed, printed], [[0, null], 'paid in Python\n']);
+  const headers = { authorization: `Bearer ${cluster.tokens.operator}` };
+  const group = await (await fetch(`${cluster.gateway}/mobile/v1/queues/invoices`, { headers })).json();
+  assert.equal(group.depth, 0);
 });
 
 test('the worker and the commands of the guide to work queues do what it says', async () => {
