@@ -12,6 +12,7 @@ import { scopes } from '@grapevine/shared/identity/scopes.ts';
 import { type Random, SeededRandom, systemRandom } from '@grapevine/shared/random.ts';
 import { freeBasePort } from '../../fixtures/free-base-port.ts';
 import { readIdentityKey } from '../../fixtures/key-files.ts';
+import { pauseProcess } from '../../fixtures/pause-process.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
 import { ProxyNetwork } from '../chaos/proxy-network.ts';
@@ -40,8 +41,8 @@ export interface QueueChaosOptions {
 }
 
 /**
- * Processes jobs while workers and nodes are killed, during a rolling restart and a partition. Every job must be done, none may run again once
- * it is settled, and each repetition must have a reason.
+ * Processes jobs while workers and nodes are killed, while nodes hang, during a rolling restart and a partition. Every job must be done, none may
+ * run again once it is settled, and each repetition must have a reason.
  */
 export async function runQueueChaos({ seed, jobs, seconds, print }: QueueChaosOptions): Promise<void> {
   const startedMs = performance.now();
@@ -182,7 +183,16 @@ async function breakThings(parts: Breakable): Promise<void> {
     network.heal();
     note('the network is whole');
   };
-  const faults = [killWorkers, killNode, killWorkers, restartAll, killWorkers, partition];
+  const freeze = async (): Promise<void> => {
+    for (const [number, { pid }] of nodes) {
+      note(`freeze node-${number}`);
+      await pauseProcess(pid);
+      await delay(8_000);
+      process.kill(pid, 'SIGCONT');
+      await progress();
+    }
+  };
+  const faults = [killWorkers, killNode, killWorkers, restartAll, freeze, killWorkers, partition];
   for (let turn = 0; turn < faults.length || !isOver(); turn++) {
     await delay(1_000 + random.below(2_000));
     await progress();
