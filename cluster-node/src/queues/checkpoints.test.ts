@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { Checkpoints } from './checkpoints.ts';
 import { GroupState } from './group-state.ts';
+import { SingleNode } from './queues.fixture.ts';
 import { noReplay } from './records.ts';
 
 describe('the checkpoints of a group', () => {
@@ -28,4 +29,24 @@ describe('the checkpoints of a group', () => {
     assert.equal(checkpoints.next(state), undefined);
     assert.notEqual(checkpoints.next(state, true), undefined);
   });
+});
+
+describe('the records of a group become obsolete, although its workers never return', () => {
+  const endings = {
+    'after its removal': (node) => node.request({ type: 'remove', ticket: node.nextTicket(), group: 'jobs' }),
+    'after a change of its owner': (node) => node.restart(),
+  };
+  for (const [name, end] of Object.entries(endings)) {
+    it(name, () => {
+      const node = new SingleNode();
+      for (let i = 0; i < 50; i++) {
+        node.publish({});
+        node.settle(node.lease()[0]);
+      }
+      end(node);
+      node.wait(61_000);
+      const needed = node.disk.records(new Map()).filter((placed) => !node.queues.isObsolete(placed));
+      assert.equal(needed.filter(({ record }) => record.kind === 'settle').length, 1);
+    });
+  }
 });

@@ -25,11 +25,16 @@ export class Checkpoints {
     this.#applied = applied;
   }
 
-  /** Returns a checkpoint when it is time for one. `isIdle`: whether the group will probably have no more records for a while. */
+  /** `isIdle`: whether the group will probably have no more records for a while. */
+  isDue({ group, newRecords }: GroupState, isIdle: boolean): boolean {
+    const dueAt = isIdle ? Math.min(minRecords, this.#every) : this.#every;
+    return newRecords >= Math.max(dueAt, this.#dueAt.get(group) ?? 0);
+  }
+
+  /** Returns a checkpoint if one is due. */
   next(state: GroupState, isIdle = false): NewCheckpoint | undefined {
     const { group, newRecords } = state;
-    const dueAt = isIdle ? Math.min(minRecords, this.#every) : this.#every;
-    if (newRecords < Math.max(dueAt, this.#dueAt.get(group) ?? 0)) return undefined;
+    if (!this.isDue(state, isIdle)) return undefined;
     // It can be lost, or take a while to be confirmed.
     this.#dueAt.set(group, newRecords + this.#every);
     return { summary: state.summary(), end: { kind: 'checkpoint', group, replaces: new Map(this.#applied) } };

@@ -13,6 +13,10 @@ export class Groups {
     return [...this.#groups.keys()].sort();
   }
 
+  all(): Iterable<GroupState> {
+    return this.#groups.values();
+  }
+
   find(group: string): GroupState | undefined {
     return this.#groups.get(group);
   }
@@ -37,7 +41,11 @@ export class Groups {
     state.apply(record);
     const { topics } = state.rules;
     if (topics === before) return;
-    for (const topic of before) this.#byTopic.get(topic)?.delete(state);
+    for (const topic of before) {
+      const readers = this.#byTopic.get(topic);
+      readers?.delete(state);
+      if (readers?.size === 0) this.#byTopic.delete(topic);
+    }
     for (const topic of topics) {
       const readers = this.#byTopic.get(topic) ?? new Set();
       this.#byTopic.set(topic, readers.add(state));

@@ -344,6 +344,14 @@ export class Queues {
     for (const ticket of queue.tickets) this.#refuse(ticket, 'no-owner');
     tenure.queues.delete(group);
     this.#forget(queue);
+    this.#awaitCheckpoint(tenure, queue.state);
+  }
+
+  /** An idle queue ends with a checkpoint, also if no worker ever comes. Its records could not be erased otherwise. */
+  #awaitCheckpoint(tenure: Tenure, state: GroupState): void {
+    const hasRoom = this.#queueCount < maxQueues / 2;
+    if (!hasRoom || !tenure.checkpoints.isDue(state, true) || slotOf(state.group) !== tenure.claim.slot) return;
+    this.#touched.add(this.#queueIn(tenure, state.group));
   }
 
   /** Refuses requests about a group that was removed. Those during a change of its topics or order have to be repeated. */
@@ -396,13 +404,15 @@ export class Queues {
 
   #start(claim: Claim, { monotonicMs }: Now): void {
     const { messages = new Map(), leaseMs = 0 } = this.#unknownLeases(claim) ?? {};
-    this.#tenures.set(claim.slot, {
+    const tenure: Tenure = {
       claim,
       inherited: { startedMs: monotonicMs, untilMs: monotonicMs + leaseMs * clockTolerance, unknown: messages },
       checkpoints: new Checkpoints(this.#options.checkpointEvery, this.#applied),
       damageFoundMs: new PlaceMap(),
       queues: new Map(),
-    });
+    };
+    this.#tenures.set(claim.slot, tenure);
+    for (const state of this.#groups.all()) this.#awaitCheckpoint(tenure, state);
   }
 
   /** Without a release, the previous owner may have delivered any message. */
