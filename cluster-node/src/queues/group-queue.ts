@@ -172,7 +172,7 @@ export class GroupQueue {
       this.#backlog.restart();
     }
     this.load(now);
-    if (mayDeliver && !this.state.rules.isPaused) this.#deliver(now);
+    if (mayDeliver && !this.#isHalted) this.#deliver(now);
     this.#wants = this.#wants.filter(({ ticket, deadlineMs }) => {
       if (deadlineMs > now.monotonicMs) return true;
       if (mayDeliver) this.#ports.emit({ type: 'leased', ticket, deliveries: [] });
@@ -188,7 +188,7 @@ export class GroupQueue {
     if (this.#backlog.hasMore(now.wallMs)) return now.monotonicMs;
     atMs = Math.min(atMs, this.#dropAgainMs);
     for (const { deadlineMs } of this.#wants) atMs = Math.min(atMs, deadlineMs);
-    if (!mayDeliver || this.state.rules.isPaused || this.#isFull) return atMs;
+    if (!mayDeliver || this.#isHalted || this.#isFull) return atMs;
     const skippedMs = now.monotonicMs + this.#backlog.skippedFromMs - now.wallMs;
     return Math.min(atMs, skippedMs, this.#schedule.wakeAtMs(now));
   }
@@ -318,6 +318,11 @@ export class GroupQueue {
     const awaitsRepair = reason?.kind === 'retry' && message.retryMs === this.#repairWait.untilMs(message.position);
     if (awaitsRepair) return { kind: 'repair', untilMs: reason.atMs };
     return reason ?? { kind: this.#isFull ? 'in-flight-limit' : 'no-worker' };
+  }
+
+  /** Workers still wait while the removal of their group is being confirmed, but could not settle a job. */
+  get #isHalted(): boolean {
+    return this.state.rules.isPaused || this.state.isRemoved;
   }
 
   /** Whether workers have as many messages as they may have at the same time. */

@@ -39,7 +39,7 @@ export class SingleNode {
   }
 
   publish(...messages: readonly Partial<SimMessage>[]): void {
-    this.#write(
+    this.append(
       messages.map((message, i) => ({
         kind: 'message',
         id: i,
@@ -131,13 +131,28 @@ export class SingleNode {
           this.step({ type: 'write-failed', writeId: effect.writeId });
         } else {
           this.deadLetters.push(...effect.deadLetters);
-          this.#write(
+          this.append(
             effect.records.map((record) => ({ kind: 'record', record })),
             effect.writeId,
           );
         }
       } else if ('ticket' in effect) this.#responses.set(effect.ticket, effect);
     }
+  }
+
+  /** Flushes entries. Returns the size of the log. */
+  append(entries: readonly SimEntry[], writeId?: number): number {
+    const before = this.disk.vector();
+    this.disk.append(origin, this.disk.size(origin), entries);
+    const size = this.disk.size(origin);
+    this.step({
+      type: 'flushed',
+      sizes: [{ origin, size }],
+      records: this.disk.records(before),
+      topics: entries.flatMap((entry) => (entry.kind === 'message' ? [entry.topic] : [])),
+      written: writeId === undefined ? [] : [{ writeId, size }],
+    });
+    return size;
   }
 
   #newQueues(): Queues {
@@ -153,18 +168,5 @@ export class SingleNode {
     const now = BigInt(this.now.wallMs) << 16n;
     this.#clock = now > this.#clock ? now : this.#clock + 1n;
     return this.#clock;
-  }
-
-  #write(entries: readonly SimEntry[], writeId?: number): void {
-    const before = this.disk.vector();
-    this.disk.append(origin, this.disk.size(origin), entries);
-    const size = this.disk.size(origin);
-    this.step({
-      type: 'flushed',
-      sizes: [{ origin, size }],
-      records: this.disk.records(before),
-      topics: entries.flatMap((entry) => (entry.kind === 'message' ? [entry.topic] : [])),
-      written: writeId === undefined ? [] : [{ writeId, size }],
-    });
   }
 }
