@@ -266,6 +266,7 @@ export class GroupQueue {
       if (message?.state !== 'waiting' || message.position.isDamaged === true) continue;
       const attempts = this.#ports.state.failure(place)?.attempts ?? 0;
       this.#backlog.adopt(message);
+      this.#schedule.occupy(message);
       this.#withhold(message);
       if (this.#isForeign(message) || this.#ports.isGone(place)) gone.push(message);
       else expired.push({ message, attempts, reason: 'expired', isFinal: true, endsRepetition: true, delayMs: 0 });

@@ -69,8 +69,12 @@ export class QueueDisk implements MessageReader {
   /** Erases records, as retention does with the internal topic. Returns how many. */
   erase(isObsolete: (record: PlacedRecord) => boolean): number {
     const obsolete = this.records(new Map()).filter(isObsolete);
-    for (const { origin, seq } of obsolete) this.#logs.get(origin)?.splice(seq, 1, { kind: 'erased' });
+    for (const place of obsolete) this.eraseAt(place);
     return obsolete.length;
+  }
+
+  eraseAt({ origin, seq }: Place): void {
+    this.#logs.get(origin)?.splice(seq, 1, { kind: 'erased' });
   }
 
   messages(): { readonly place: Place; readonly message: SimMessage }[] {

@@ -329,8 +329,10 @@ export class Queues {
     if (changes !== 'nothing') this.#changes.begin(group, changes === 'reading');
     this.#writeGroup(tenure, state, records, [], (confirmation, now) => {
       if (changes !== 'nothing') this.#changes.end(group);
-      // What was read so far followed other rules. Workers that wait ask once more, and learn of the change.
-      if ((changes === 'reading' || changes === 'existence') && confirmation === 'held') this.#unload(tenure, group);
+      // What was read so far followed other rules, or lacks the erasures of the meantime.
+      if (changes === 'reading' && confirmation !== 'lost') this.#unload(tenure, group);
+      // Workers that wait ask once more, and learn of it.
+      if (changes === 'existence' && confirmation === 'held') this.#unload(tenure, group);
       if (changes === 'progress' && confirmation === 'held') tenure.queues.get(group)?.readAgain(now);
       this.#grew(group);
       if (confirmation === 'held') this.#emit({ type: responseTo[type], ticket });

@@ -85,6 +85,32 @@ describe('when the disk refuses the records', () => {
     assert.partialDeepStrictEqual(node.lease(), [{ attempt: 1 }]);
   });
 
+  it('of an expiry, no job with the same key has overtaken it', () => {
+    const node = new SingleNode();
+    node.define({ isOrdered: true });
+    node.publish({ key: 'ada' }, { key: 'ada' });
+    const [{ place }] = node.disk.messages();
+    const expire = send(node, { type: 'expire', places: [place] });
+    assert.deepEqual(node.lease(), []);
+    node.refusals = 1;
+    node.carryOut(expire);
+    assert.partialDeepStrictEqual(node.lease(), [place]);
+  });
+
+  it('of a change of the topics, a job that was erased meanwhile does not block its key', () => {
+    const node = new SingleNode();
+    node.define({ isOrdered: true });
+    node.publish({ key: 'ada', deliverAtMs: node.now.wallMs + 86_400_000 }, { key: 'ada' });
+    node.lease();
+    const define = send(node, { type: 'define', rules: { topics: ['new'] } });
+    const [{ place }] = node.disk.messages();
+    node.disk.eraseAt(place);
+    node.step({ type: 'erased', messages: [{ topic: 'jobs', ...place }] });
+    node.refusals = 1;
+    node.carryOut(define);
+    assert.equal(node.lease().length, 1);
+  });
+
   it('of a settlement, its repetition is not called late', () => {
     const node = new SingleNode();
     node.publish({}, {});

@@ -107,13 +107,14 @@ export class HealthCheck {
     }
   }
 
-  /** Calls have no idle timeout, so their clients would stay with a hung instance. A busy one misses checks too, but still sends something. */
+  /** Calls have no idle timeout, so their clients would stay with a hung instance. A live one may miss checks too, but responds to a PING. */
   #endCallsIfHung(hasTimedOut: boolean): void {
     const { http2 } = this.#instance;
     const { bytesRead } = http2;
     const before = bytesRead === this.#silence.bytesRead ? this.#silence.checks : 0;
     this.#silence = { checks: hasTimedOut ? before + 1 : 0, bytesRead };
     if (this.#silence.checks >= hungAfter) http2.destroy();
+    else if (hasTimedOut) http2.ping();
   }
 
   /** `#contraryResults` counts consecutive results that contradict the current state. */

@@ -67,7 +67,13 @@ export class Http2Upstream implements Upstream {
 
   /** Closes all connections. The next request opens a new one. */
   destroy(): void {
-    for (const { session } of this.#connections) session.destroy();
+    // Without an error, Node ends open responses as if they were complete.
+    for (const { session } of this.#connections) session.destroy(new Error('The gateway closed the connection.'));
+  }
+
+  /** Asks for a sign of life, which counts in `bytesRead`. Use it rarely: servers of gRPC close connections with frequent PINGs. */
+  ping(): void {
+    for (const { session } of this.#connections) if (!session.destroyed) session.ping(() => {});
   }
 
   #open(): Connection {

@@ -34,10 +34,8 @@ export class UpstreamFleet {
   readonly #tls: UpstreamCertificates | undefined;
   readonly #checkPorts: HealthCheckPorts;
   readonly #idleTimeouts = new IdleTimeouts();
-  readonly #members = new RefCountedMap<Member>(({ instance, check }) => {
-    check.stop();
-    instance.retire();
-  });
+  /** The checks of a retired instance continue, because it may hang with open calls. */
+  readonly #members = new RefCountedMap<Member>(({ instance, check }) => instance.retire(() => check.stop()));
 
   constructor({ clock, tls, ...checkPorts }: FleetPorts) {
     this.#clock = clock;

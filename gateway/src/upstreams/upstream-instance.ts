@@ -84,7 +84,8 @@ export class UpstreamInstance implements AttemptOwner {
   readonly #latency = new Latency();
   readonly #ejection: Ejection;
   #inFlight = 0;
-  #retired = false;
+  /** Undefined until it is retired. */
+  #onUnused: (() => void) | undefined;
 
   constructor(url: string, options: InstanceOptions, { clock, idleTimeouts, tls }: InstancePorts) {
     this.url = url;
@@ -197,9 +198,9 @@ export class UpstreamInstance implements AttemptOwner {
     };
   }
 
-  /** Closes the instance when its last request and stream have finished. The caller must not send any more to it. */
-  retire(): void {
-    this.#retired = true;
+  /** Closes the instance when its last request and stream have finished, after a call of `onUnused`. The caller must not send any more to it. */
+  retire(onUnused: () => void): void {
+    this.#onUnused = onUnused;
     this.#closeWhenUnused();
   }
 
@@ -216,7 +217,9 @@ export class UpstreamInstance implements AttemptOwner {
   }
 
   #closeWhenUnused(): void {
-    if (this.#retired && this.#inFlight === 0) this.close();
+    if (this.#onUnused === undefined || this.#inFlight > 0) return;
+    this.#onUnused();
+    this.close();
   }
 
   #recordFailure(nowMs: number): void {

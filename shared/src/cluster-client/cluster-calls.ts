@@ -95,7 +95,7 @@ export interface Call {
   readonly waitsMs?: number;
   /** Whether the node waits for something that may not happen, such as the next job. The duration then says nothing about the node. */
   readonly isLongPoll?: boolean;
-  /** Whether the call ends as soon as its node hangs. Default: true if it can wait and is repeatable. */
+  /** Whether the call ends as soon as its node hangs, if there are others. Repeatable calls that can wait always do. */
   readonly endsIfHung?: boolean;
 }
 
@@ -287,7 +287,8 @@ export class ClusterCalls {
     const startedMs = this.clock.monotonicMs();
     const elapsedMs = (): number => this.clock.monotonicMs() - startedMs;
     // Detecting a hung node helps only if the call can be retried.
-    const endsIfHung = call.endsIfHung ?? ((call.waitsMs ?? 0) > 0 && call.repeatable === true);
+    const canWait = (call.waitsMs ?? 0) > 0 && call.repeatable === true;
+    const endsIfHung = canWait || (call.endsIfHung === true && this.hasOthers(new Set([channel.url])));
     using watch = endsIfHung ? channel.hangs.watch(caller.signal) : undefined;
     // Workers that wait put no load on the node.
     if (!isLongPoll) channel.health.begin();

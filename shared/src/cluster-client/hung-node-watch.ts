@@ -45,7 +45,9 @@ export class HungNodeWatch {
 
   async #check(): Promise<void> {
     try {
-      await this.#channel.request({ method: 'GET', path: '/healthz', headers: {}, timeoutMs: checkTimeoutMs });
+      // Unlike short calls, long polls never wait for a free connection.
+      const check = { path: '/healthz', headers: {}, timeoutMs: checkTimeoutMs, isLongPoll: true };
+      await this.#channel.request({ method: 'GET', ...check });
     } catch {
       const failure = new NodeFailure('timeout', `${this.#channel.url} does not respond to health checks`);
       // A node that is stopping refuses the check, but still finishes short calls.

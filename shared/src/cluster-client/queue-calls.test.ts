@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { describe, test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { partialFailureHeader } from '../contracts/headers.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
@@ -57,6 +58,48 @@ test('after an owner has used up the time of a call, the next call may go to any
   const lease = () => client.queues.lease({ ...ada, deadlineMs: performance.now() + 1_000 }, 'jobs', {});
   await assert.rejects(lease(), { message: /from the node node-0/ });
   await assert.rejects(lease(), ({ message }) => !message.includes('node-0'));
+});
+
+describe('a call waits for a node that pauses for longer than a health check', { concurrency: true }, () => {
+  const settlements = [{ outcome: 'done', receipt: `${'0'.repeat(32)}.1.1.1.1` }];
+  const settle = (client) => client.queues.settle(ada, 'jobs', { settlements });
+  const timesAsked = ({ asked }, action) => asked.filter((path) => path.endsWith(action)).length;
+
+  /** A node that responds after 4 s. The other one names it as the owner. */
+  async function startPaused(t, { hasOther, isHealthy = false }) {
+    const notOwner = new GrapevineError('NOT_OWNER', 'Another node.', { extensions: { owner: 'node-0' } });
+    const other = await startScriptedNode((request, response) => sendProblem(request, response, notOwner));
+    const resumed = delay(4_000);
+    const node = await startScriptedNode(
+      async ({ url }, response) => {
+        if (url !== '/healthz' || !isHealthy) await resumed;
+        response.end('{"results":["settled"]}');
+      },
+      hasOther ? [other.url] : [],
+    );
+    const client = clientFor([node.url], 60_000);
+    t.after(() => Promise.all([client.stop(), node[Symbol.asyncDispose](), other[Symbol.asyncDispose]()]));
+    return { node, client };
+  }
+
+  test('if no other node can take over', async (t) => {
+    const { node, client } = await startPaused(t, { hasOther: false });
+    assert.deepEqual([await settle(client), timesAsked(node, '/settle')], [{ results: ['settled'] }, 1]);
+  });
+
+  test('if it is a replay, which would undo the work that follows it', async (t) => {
+    const { node, client } = await startPaused(t, { hasOther: true });
+    await client.queues.replay(ada, 'jobs', { fromMs: 0 });
+    assert.equal(timesAsked(node, '/replay'), 1);
+  });
+
+  test('if the node is healthy, but slow reads occupy all connections', async (t) => {
+    const { node, client } = await startPaused(t, { hasOther: true, isHealthy: true });
+    const reader = { ...ada, deadlineMs: performance.now() + 5_000 };
+    const reads = Array.from({ length: 200 }, () => client.queues.inspect(reader, 'jobs', { limit: 1 }));
+    await Promise.allSettled([...reads, settle(client)]);
+    assert.equal(timesAsked(node, '/settle'), 1);
+  });
 });
 
 test('an owner that cannot be reached is no reason for a gateway to reject other requests', async (t) => {

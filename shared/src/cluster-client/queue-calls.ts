@@ -77,7 +77,8 @@ export class QueueCalls {
 
   /** Delivers messages once more. */
   async replay(caller: Caller, group: string, request: ReplayRequest): Promise<void> {
-    await this.#call(caller, group, z.object({}), () => postTo(group, '/replay', request));
+    // If a node has only paused, a second replay would undo the work that follows the first.
+    await this.#call(caller, group, z.object({}), () => ({ ...postTo(group, '/replay', request), endsIfHung: false }));
   }
 
   /** Returns the state of a group and a page of its unsettled messages. */
@@ -143,7 +144,7 @@ export class QueueCalls {
       const owner = this.#owners.get(group);
       try {
         // Another node replaces a hung owner long before the call's time is up.
-        const target = { ...callNow(), ...(owner === undefined ? { avoid } : { node: owner }), endsIfHung: true };
+        const target = { endsIfHung: true, ...callNow(), ...(owner === undefined ? { avoid } : { node: owner }) };
         const { node, body } = await this.#calls.find({ ...caller, deadlineMs }, schema, target);
         if (body !== undefined) return body;
         this.#owners.delete(group);
