@@ -166,10 +166,19 @@ export class WorkerRequests implements QueueService {
   /** Like `#request`, for requests that are complete once a majority of the voters has their records. */
   #confirmed(request: QueueRequest): Promise<QueueResponse> {
     const { promise, resolve, reject } = Promise.withResolvers<QueueResponse>();
-    const timer = setTimeout(() => reject(notConfirmed()), confirmationMs).unref();
+    const { driver } = this.#parts;
+    let waitedMs = 0;
+    const timer = setInterval(() => {
+      waitedMs += ownerWaitMs;
+      // If this node is cut off, the worker should go to the next owner.
+      const isCutOff = driver.hasStarted && !driver.isWorthWaiting(request.group);
+      if (waitedMs < confirmationMs && !isCutOff) return;
+      clearInterval(timer);
+      reject(notConfirmed());
+    }, ownerWaitMs).unref();
     void this.#request(() => request, 0, [])
       .then(resolve, reject)
-      .then(() => clearTimeout(timer));
+      .then(() => clearInterval(timer));
     return promise;
   }
 

@@ -104,3 +104,20 @@ it('an owner without its right lets no lease fail, because the next owner may ha
   queue.advance(later, true);
   assert.equal(written[0].kind, 'retry');
 });
+
+describe('a receipt of a later owner', () => {
+  const requests = {
+    settle: (receipt) => ({ settlements: [{ receipt, outcome: { kind: 'done' } }] }),
+    extend: (receipt) => ({ receipts: [receipt] }),
+  };
+  for (const [type, fieldsOf] of Object.entries(requests)) {
+    it(`is not for an owner without its right to judge, in ${type}`, () => {
+      const { node, receipt } = nodeWithLeasedJob();
+      const later = { ...receipt, token: { epoch: receipt.token.epoch + 1, counter: 1 } };
+      const send = () => node.request({ type, ticket: node.nextTicket(), group: 'jobs', ...fieldsOf(later) });
+      assert.notEqual(send().type, 'refused', 'while it has the right, there is no later owner');
+      node.now = { ...node.now, monotonicMs: node.now.monotonicMs + 5_000 };
+      assert.equal(send().why, 'no-owner');
+    });
+  }
+});

@@ -236,10 +236,10 @@ export class Queues {
         this.#queueOf(event.group)?.cancel(event.ticket);
         break;
       case 'settle':
-        this.#withQueue(event, (queue) => queue.settle(event.ticket, event.settlements, now));
+        this.#withReceipts(event, now, (queue) => queue.settle(event.ticket, event.settlements, now));
         break;
       case 'extend':
-        this.#withQueue(event, (queue) => queue.extend(event.ticket, event.receipts, now));
+        this.#withReceipts(event, now, (queue) => queue.extend(event.ticket, event.receipts, now));
         break;
       case 'define':
       case 'remove':
@@ -354,6 +354,24 @@ export class Queues {
     const hasRoom = this.#queueCount < maxQueues / 2;
     if (!hasRoom || !tenure.checkpoints.isDue(state, true) || slotOf(state.group) !== tenure.claim.slot) return;
     this.#touched.add(this.#queueIn(tenure, state.group));
+  }
+
+  /** An owner that is cut off does not know of its successor, and would call the receipts of that one late. */
+  #withReceipts(
+    event: Extract<QueueEvent, { type: 'settle' | 'extend' }>,
+    { monotonicMs }: Now,
+    use: (queue: GroupQueue) => void,
+  ): void {
+    const slot = slotOf(event.group);
+    if (!this.#ownership.mayConfirm(slot, monotonicMs)) {
+      const receipts = event.type === 'extend' ? event.receipts : event.settlements.map(({ receipt }) => receipt);
+      const epoch = this.#tenures.get(slot)?.claim.epoch ?? 0;
+      if (receipts.some(({ token }) => token.epoch > epoch)) {
+        this.#refuseElsewhere(event.ticket, slot);
+        return;
+      }
+    }
+    this.#withQueue(event, use);
   }
 
   /** Refuses requests about a group that was removed. Those during a change of its topics or order have to be repeated. */

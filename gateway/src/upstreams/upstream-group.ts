@@ -209,11 +209,15 @@ function looksHealthy({ healthy, ejected, host }: UpstreamInstance): boolean {
   return healthy && !ejected && !host.doubtful;
 }
 
-/** Returns the healthy instances of one priority, or all reachable ones if too many look unhealthy. */
+/**
+ * Returns the healthy instances of one priority, or all reachable ones if too many look unhealthy. Among these, it avoids those whose
+ * host is being tested, which also happens for every quiet long poll.
+ */
 function healthyOrAll(level: readonly UpstreamInstance[]): readonly UpstreamInstance[] {
-  const reachable = level.filter(({ host }) => !host.doubtful);
-  const healthy = reachable.filter(looksHealthy);
-  return healthy.length >= reachable.length * maxUnhealthyShare ? healthy : reachable;
+  const reachable = level.filter(({ host }) => !host.away);
+  const healthy = reachable.filter((instance) => instance.healthy && !instance.ejected);
+  const usable = healthy.length >= reachable.length * maxUnhealthyShare ? healthy : reachable;
+  return usable.every(({ host }) => host.doubtful) ? usable : usable.filter(({ host }) => !host.doubtful);
 }
 
 /** Returns the error for a request when no instance was found. */

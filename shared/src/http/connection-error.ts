@@ -1,5 +1,5 @@
 /** Codes of errors whose messages contain received data. */
-const quotingCodes = /^(HPE_|ERR_HTTP|ERR_INVALID)/;
+const quotingCodes = /^(HPE_|ERR_HTTP(?!2_(STREAM|SESSION|GOAWAY)_)|ERR_INVALID)/;
 
 /**
  * Returns an error that is safe to log for a failed connection. Errors of HTTP parsers contain the bytes that they could not parse,

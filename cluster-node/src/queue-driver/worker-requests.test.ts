@@ -1,0 +1,26 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { WorkerRequests } from './worker-requests.ts';
+
+for (const [hasQuorum, expectedMs] of [
+  [true, 8_000],
+  [false, 2_000],
+]) {
+  test(`an unconfirmed request fails after ${expectedMs} ms if its node has ${hasQuorum ? 'a' : 'no'} quorum`, async (t) => {
+    t.mock.timers.enable({ apis: ['setTimeout', 'setInterval'] });
+    const driver = {
+      hasStarted: true,
+      queues: { ownerOf: () => 'this node' },
+      isWorthWaiting: () => hasQuorum,
+      request: () => new Promise(() => {}),
+    };
+    const seen = { code: undefined, afterMs: 0 };
+    new WorkerRequests({ driver }).remove('jobs').catch(({ code }) => (seen.code = code));
+    for (; seen.code === undefined && seen.afterMs < 60_000; seen.afterMs += 1_000) {
+      t.mock.timers.tick(1_000);
+      await nextTurn();
+    }
+    assert.deepEqual(seen, { code: 'NO_QUORUM', afterMs: expectedMs });
+  });
+}
