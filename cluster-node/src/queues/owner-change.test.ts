@@ -121,3 +121,14 @@ describe('a receipt of a later owner', () => {
     });
   }
 });
+
+it('an owner that is cut off ends the waits of its workers, who can then look for its successor', () => {
+  const { node, receipt } = nodeWithLeasedJob();
+  const ticket = node.nextTicket();
+  node.step({ type: 'lease', ticket, group: 'jobs', count: 1, timeoutMs: 20_000 });
+  node.step({ type: 'nodes', available: [] });
+  assert.equal(node.response(ticket)?.why, 'no-owner');
+  node.step({ type: 'nodes', available: ['node-1'] });
+  node.settle(receipt, { kind: 'release' });
+  assert.equal(node.lease().length, 1);
+});

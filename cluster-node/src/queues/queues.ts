@@ -16,7 +16,7 @@ import { PlaceMap } from './place-map.ts';
 import type { Claim, GroupRecord, Place, PlacedRecord, QueueRecord, Token, UnknownLeases } from './records.ts';
 import { slotOf } from './slots.ts';
 import { Timers } from './timers.ts';
-import { Voter } from './voter.ts';
+import { majorityOf, Voter } from './voter.ts';
 import type { WaitingReason } from './waiting-reason.ts';
 
 export interface QueuesOptions extends OwnershipOptions, LeaseOptions {
@@ -228,6 +228,7 @@ export class Queues {
         return true;
       case 'nodes':
         this.#ownership.useNodes(event.available);
+        if (event.available.length < majorityOf(this.#options.voters.length)) this.#endWaits();
         return true;
       case 'lease':
         this.#lease(event, now);
@@ -280,12 +281,25 @@ export class Queues {
   /** Other messages are in the places of those that were read. */
   #logReplaced({ origin, size }: Extract<QueueEvent, { type: 'log-replaced' }>, now: Now): void {
     this.#applied.set(origin, size);
-    for (const { queues } of this.#tenures.values()) {
-      for (const queue of queues.values()) {
-        queue.readAgain(now);
-        this.#touched.add(queue);
-      }
+    for (const queue of this.#loadedQueues()) {
+      queue.readAgain(now);
+      this.#touched.add(queue);
     }
+  }
+
+  /** This node may be cut off. Its workers would then wait here while another node delivers. */
+  #endWaits(): void {
+    for (const queue of this.#loadedQueues()) {
+      for (const ticket of queue.tickets) {
+        queue.cancel(ticket);
+        this.#refuse(ticket, 'no-owner');
+      }
+      this.#touched.add(queue);
+    }
+  }
+
+  #loadedQueues(): Iterable<GroupQueue> {
+    return this.#tenures.values().flatMap(({ queues }) => queues.values());
   }
 
   #erased(topic: string, place: Place, now: Now): void {
