@@ -121,7 +121,7 @@ function run(seed) {
   }
 
   Object.assign(slow, { maxDelayMs: 0, failureRate: 0 });
-  // A worker always waits, because a queue that is read anew would hide jobs that it has lost.
+  // A worker always waits. Otherwise the queue would be reloaded from disk, which would hide lost jobs.
   let waiting = 0;
   const work = (forMs) => {
     for (const untilMs = slow.nowMs + forMs; slow.nowMs < untilMs; slow.wait(10_000)) {
