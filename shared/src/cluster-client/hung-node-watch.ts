@@ -45,9 +45,9 @@ export class HungNodeWatch {
 
   async #check(): Promise<void> {
     try {
-      // Unlike short calls, long polls never wait for a free connection.
-      const check = { path: '/healthz', headers: {}, timeoutMs: checkTimeoutMs, isLongPoll: true };
-      await this.#channel.request({ method: 'GET', ...check });
+      // Either way can be slow at a healthy node: short calls wait for a free connection, and a new one waits behind those of many workers.
+      const check = { method: 'GET', path: '/healthz', headers: {}, timeoutMs: checkTimeoutMs } as const;
+      await Promise.any([false, true].map((isLongPoll) => this.#channel.request({ ...check, isLongPoll })));
     } catch {
       const failure = new NodeFailure('timeout', `${this.#channel.url} does not respond to health checks`);
       // A node that is stopping refuses the check, but still finishes short calls.

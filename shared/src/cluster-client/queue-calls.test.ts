@@ -26,7 +26,7 @@ test('workers that wait for jobs delay neither each other nor a settlement, and 
   assert.deepEqual(await client.queues.settle(ada, 'jobs', { settlements }), { results: ['settled'] });
 
   const checks = () => node.asked.filter((path) => path === '/healthz').length;
-  await until('the node was checked twice', () => checks() >= 2);
+  await until('the node was checked twice', () => checks() >= 4);
   for (const response of waiting) response.end('{"jobs":[]}');
   assert.deepEqual(await leases, Array(workers).fill({ status: 'fulfilled', value: { jobs: [] } }));
   assert.ok(checks() < workers / 4, `${checks()} checks`);
