@@ -132,10 +132,12 @@ for (const [end, run] of Object.entries(ends)) {
     t.after(() => own.stop());
     for (const body of ['a', 'b']) await own.messages().publish({ message: { topic: 'left', body } });
     const leased = Promise.withResolvers<void>();
-    const { lease } = own.client.queues;
+    // Beforehand, because the service waits only a second for a response, and a busy machine can use that up.
+    const worker = { identity: { subject: 'ada', scopes } };
+    const response = await own.client.queues.lease(worker, 'left', { count: 2, waitMs: 20_000 });
+    assert.equal(response.jobs.length, 2);
     // The node has granted the jobs, and its response is slow.
-    t.mock.method(own.client.queues, 'lease', async (caller, ...rest) => {
-      const response = await lease.call(own.client.queues, caller, ...rest);
+    t.mock.method(own.client.queues, 'lease', async (caller) => {
       leased.resolve();
       await pause(200, undefined, { signal: caller.signal });
       return response;
