@@ -9,7 +9,7 @@ import { rpcProtocolOf } from '../rpc/rpc-protocol.ts';
 
 /**
  * Returns an error handler that sends a problem document, or the same as an error of the client's RPC protocol. Errors of status 500 and
- * above are also logged, with their cause.
+ * above are also logged, with their cause, except those that a stop of the gateway causes.
  */
 export function problemSender(log: Logger): (thrown: unknown, request: EdgeRequest, response: EdgeResponse) => void {
   return (thrown, request, response) => {
