@@ -65,6 +65,8 @@ export class NodeChannel {
   state: MemberState = 'alive';
   /** Whether the node is far behind, so that its responses would lack many messages. */
   catchingUp = false;
+  /** Whether the node, by its own last report, reaches no majority of the members. What it stores then has too few copies. */
+  isCutOff = false;
   readonly #clock: Clock;
   /** By group. */
   readonly #publishes = new Map<string, RequestCombiner>();

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { ManualClock } from '../clock.ts';
 import { SeededRandom } from '../random.ts';
@@ -25,23 +26,34 @@ test('calls go to the majority if the node that was asked first is cut off from 
   assert.equal(alone.asked.length, before);
 });
 
-/** A directory of the nodes a, b and c. `aliveFor` returns the members that a node reports as alive; it throws if the node is down. */
-function directoryOf(t, aliveFor) {
+/** A directory of the nodes a, b and c. `aliveFor` returns the members that a node reports as alive; it throws if the node is down. The others are `silent`. */
+function directoryOf(t, aliveFor, silent = 'dead') {
   const names = ['a', 'b', 'c'];
   const urlOf = (name) => `http://127.0.0.1:${names.indexOf(name) + 1}`;
   const fetchMembers = async ({ url }) => {
     const alive = aliveFor(names.find((name) => urlOf(name) === url));
-    const members = names.map((name) => ({ name, http: urlOf(name), state: alive.includes(name) ? 'alive' : 'dead' }));
+    const members = names.map((name) => ({ name, http: urlOf(name), state: alive.includes(name) ? 'alive' : silent }));
     return { members, forgotten: [] };
   };
   const seeds = names.map(urlOf);
-  const directory = new NodeDirectory({ seeds, clock: new ManualClock(), random: new SeededRandom(1), fetchMembers });
+  const clock = new ManualClock();
+  const directory = new NodeDirectory({ seeds, clock, random: new SeededRandom(1), fetchMembers });
   t.after(() => directory.stop());
   const refreshed = async () => {
     await directory.refresh();
     return names.filter((name) => directory.byName(name).state === 'alive').join('');
   };
-  return { refreshed };
+  /** Returns the nodes that calls go to after `seconds` with one refresh each. */
+  const chosenAfter = async (seconds) => {
+    for (let i = 0; i < seconds; i++) {
+      clock.advance(1_000);
+      await directory.refresh();
+      await setImmediate();
+    }
+    const calls = Array.from({ length: 60 }, (_, i) => (i % 2 === 0 ? {} : { affinity: `key-${i}` }));
+    return [...new Set(calls.map((call) => directory.choose(new Set(), call).nodeName))].sort().join('');
+  };
+  return { refreshed, chosenAfter };
 }
 
 test('a node that receives nothing from the others cannot make them seem dead', async (t) => {
@@ -58,4 +70,33 @@ test('the last node is believed if the others do not respond', async (t) => {
   await refreshed();
   alive = 'a';
   assert.equal(await refreshed(), 'a');
+});
+
+for (const silent of ['suspect', 'dead']) {
+  for (const alone of 'abc') {
+    const others = 'abc'.replace(alone, '');
+
+    test(`calls leave the node ${alone} while it is cut off and finds the others ${silent}`, async (t) => {
+      let isCut = false;
+      const { chosenAfter } = directoryOf(t, (name) => (isCut ? (name === alone ? alone : others) : 'abc'), silent);
+      assert.equal(await chosenAfter(1), 'abc');
+      isCut = true;
+      for (let second = 0; second < 10; second++) assert.equal(await chosenAfter(1), others);
+      isCut = false;
+      assert.equal(await chosenAfter(3), 'abc');
+    });
+
+    test(`calls leave the node ${alone} while only it finds the others ${silent}`, async (t) => {
+      let isDeaf = true;
+      const { chosenAfter } = directoryOf(t, (name) => (isDeaf && name === alone ? alone : 'abc'), silent);
+      assert.equal(await chosenAfter(20), others);
+      isDeaf = false;
+      assert.equal(await chosenAfter(3), 'abc');
+    });
+  }
+}
+
+test('the last node gets the calls although it reaches no majority', async (t) => {
+  const { chosenAfter } = directoryOf(t, (name) => (name === 'a' ? 'a' : assert.fail('it is down')));
+  assert.equal(await chosenAfter(3), 'a');
 });

@@ -21,7 +21,7 @@ const togetherMs = 100;
 const momentMs = 5;
 /** Nodes to try in one refresh. */
 const maxAttempts = 4;
-/** Shortest time in milliseconds between two questions to nodes that are reported as dead: longer than one can take. */
+/** Shortest time in milliseconds between two questions to nodes that get no calls: longer than one can take. */
 const secondOpinionMs = 2_000;
 
 export interface DirectoryOptions {
@@ -77,8 +77,8 @@ export class NodeDirectory {
 
   /**
    * Returns the less loaded of two random nodes that are not in `avoid` ("power of two choices": Mitzenmacher, 2001); `undefined` if all are in
-   * `avoid`. Prefers live nodes that did not fail recently, and among these the ones that are not catching up. If there are none, chooses from
-   * the others.
+   * `avoid`. Prefers live nodes that did not fail recently, among these the ones that reach a majority, and then the ones that are not catching
+   * up. If there are none, chooses from the others.
    *
    * With `group`, returns the same node as for the previous publish while that one is in progress, so that they share requests and segments. After
    * `togetherMs`, it is another node's turn.
@@ -96,8 +96,9 @@ export class NodeDirectory {
     // `doubtful` usually lasts less than a millisecond, so it must not move a text to another node.
     const there = allowed.filter(({ host }) => !(affinity === undefined ? host.doubtful : host.away));
     const alive = there.filter(({ state, health }) => state === 'alive' && health.usable);
-    const upToDate = alive.filter(({ catchingUp }) => !catchingUp);
-    const candidates = [upToDate, alive, there].find((some) => some.length > 0) ?? allowed;
+    const connected = alive.some(({ isCutOff }) => !isCutOff) ? alive.filter(({ isCutOff }) => !isCutOff) : alive;
+    const upToDate = connected.filter(({ catchingUp }) => !catchingUp);
+    const candidates = [upToDate, connected, there].find((some) => some.length > 0) ?? allowed;
     const preferred = prefers === undefined ? undefined : candidates.find(({ url }) => url === prefers);
     if (preferred !== undefined) return preferred;
     if (affinity !== undefined) return highestRanked(candidates, affinity);
@@ -142,10 +143,10 @@ export class NodeDirectory {
       if (channel === undefined) break;
       asked.add(channel.url);
       try {
-        const report = await this.#verified(await this.#options.fetchMembers(channel));
+        const report = await this.#verified(await this.#reportOf(channel));
         this.refusal = undefined;
         this.#learn(report);
-        void this.#askOtherSide(report);
+        void this.#askAvoided(report);
         return true;
       } catch (error) {
         // `fetchMembers` has recorded the failure in the node's health. The next node may respond.
@@ -156,32 +157,42 @@ export class NodeDirectory {
     return false;
   }
 
-  /** Before a report makes most members dead, one that seemed alive until now is asked too. */
+  /** Fetches the membership from a node, and notes whether that node is cut off. Throws if it does not respond. */
+  async #reportOf(channel: NodeChannel): Promise<MembersResponse> {
+    const report = await this.#options.fetchMembers(channel);
+    channel.isCutOff = !reachesMajority(report);
+    return report;
+  }
+
+  /** Before the report of a node that is cut off takes the calls from other nodes, one of these is asked too. */
   async #verified(report: MembersResponse): Promise<MembersResponse> {
-    const dead = report.members.filter(({ state }) => state === 'dead');
-    if (dead.length <= countAlive(report)) return report;
-    const doubted = dead.flatMap(({ name }) => this.byName(name) ?? []).filter(({ state }) => state === 'alive');
+    if (reachesMajority(report)) return report;
+    const silent = report.members.filter(isSilent).flatMap(({ name }) => this.byName(name) ?? []);
+    const doubted = silent.filter(({ state }) => state === 'alive');
     return (await this.#largerSide(report, doubted)) ?? report;
   }
 
   /**
-   * A node that is cut off reports all others as dead, and would from then on be the only one that is asked. So while most members seem dead,
-   * one of these is asked from time to time.
+   * Only nodes that get calls are asked for the membership, so one that is avoided is asked from time to time. A node that was cut off may have
+   * returned to the majority. And if `report` is that of a minority, the nodes that it finds silent may be the majority.
    */
-  async #askOtherSide(report: MembersResponse): Promise<void> {
+  async #askAvoided(report: MembersResponse): Promise<void> {
     const nowMs = this.#options.clock.monotonicMs();
-    const dead = [...this.#channels.values()].filter(({ state }) => state === 'dead');
-    if (dead.length <= countAlive(report) || nowMs < this.#secondOpinionAtMs + secondOpinionMs) return;
+    if (nowMs < this.#secondOpinionAtMs + secondOpinionMs) return;
+    const isMinority = !reachesMajority(report);
+    const avoided = [...this.#channels.values()].filter((channel) =>
+      isMinority ? isSilent(channel) : channel.isCutOff && channel.state === 'alive',
+    );
+    if (avoided.length === 0) return;
     this.#secondOpinionAtMs = nowMs;
-    const other = await this.#largerSide(report, dead);
+    const other = await this.#largerSide(report, avoided);
     if (other !== undefined) this.#learn(other);
   }
 
   /** Returns the report of one of `others`, if it has more live members than `report`. */
   async #largerSide(report: MembersResponse, others: readonly NodeChannel[]): Promise<MembersResponse | undefined> {
-    const { random, fetchMembers } = this.#options;
-    const channel = others[random.below(Math.max(1, others.length))];
-    const other = channel && (await fetchMembers(channel).catch(() => undefined));
+    const channel = others[this.#options.random.below(Math.max(1, others.length))];
+    const other = channel && (await this.#reportOf(channel).catch(() => undefined));
     return other !== undefined && countAlive(other) > countAlive(report) ? other : undefined;
   }
 
@@ -233,6 +244,15 @@ export class NodeDirectory {
 
 function countAlive({ members }: MembersResponse): number {
   return members.filter(({ state }) => state === 'alive').length;
+}
+
+function isSilent({ state }: Pick<Member, 'state'>): boolean {
+  return state === 'suspect' || state === 'dead';
+}
+
+/** Whether the node that made the report and the members that respond to it are more than half of those that have not left. */
+function reachesMajority(report: MembersResponse): boolean {
+  return countAlive(report) > report.members.filter(isSilent).length;
 }
 
 /** Ranks nodes by their names, which are the same for every process. Addresses are not: a node can have several. */
