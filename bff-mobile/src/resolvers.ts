@@ -46,6 +46,7 @@ interface SyncArguments {
 interface WriteConcern {
   readonly acks?: number;
   readonly timeoutMs?: number;
+  readonly requireAcks?: boolean;
 }
 
 interface PublishArguments extends WriteConcern {

@@ -5,6 +5,7 @@ const retryableCodes = [
   'REQUEST_TIMEOUT',
   'SLOW_READER',
   'NOT_YET',
+  'TOO_FEW_COPIES',
   'REPAIR_UNDER_WAY',
   'RATE_LIMITED',
   'INTERNAL',

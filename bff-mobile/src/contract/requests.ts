@@ -46,7 +46,9 @@ export const messagesQuerySchema = z
   })
   .refine(({ after, before }) => after === undefined || before === undefined, 'expected after or before, found both');
 
-export const publishQuerySchema = z.strictObject({
+const flagSchema = z.enum(['true', 'false']).transform((value) => value === 'true');
+
+export const writeQuerySchema = z.strictObject({
   acks: wholeNumber(1, limits.acks)
     .optional()
     .describe('Number of nodes that must have the message on disk before the response is sent. Default: 1.'),
@@ -55,10 +57,16 @@ export const publishQuerySchema = z.strictObject({
     .describe('Longest time to wait for these nodes, in milliseconds. Default: 5,000.'),
 });
 
-export const setSchemaQuerySchema = publishQuerySchema.extend({
-  force: z
-    .enum(['true', 'false'])
-    .transform((value) => value === 'true')
+export const publishQuerySchema = writeQuerySchema.extend({
+  requireAcks: flagSchema
+    .optional()
+    .describe(
+      'Whether it is an error (`TOO_FEW_COPIES`) if fewer than `acks` nodes have the message in time. Needs an idempotency key. Default: false.',
+    ),
+});
+
+export const setSchemaQuerySchema = writeQuerySchema.extend({
+  force: flagSchema
     .optional()
     .describe('`true` also accepts a schema that may reject messages which the current one accepts.'),
 });

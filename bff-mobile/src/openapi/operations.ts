@@ -21,6 +21,7 @@ import {
   syncQuerySchema,
   tokenHeaderSchema,
   topicsQuerySchema,
+  writeQuerySchema,
 } from '../contract/requests.ts';
 import {
   changedSchemaSchema,
@@ -267,7 +268,7 @@ export const operations: readonly OperationDescription[] = [
         headers: ['Location', 'ETag', 'Grapevine-Consistency'],
       },
     ],
-    errors: [...publishErrors, 'INVALID_TOPIC', 'INVALID_CURSOR', 'SCHEMA_MISMATCH'],
+    errors: [...publishErrors, 'INVALID_TOPIC', 'INVALID_CURSOR', 'SCHEMA_MISMATCH', 'TOO_FEW_COPIES'],
   },
   {
     method: 'get',
@@ -291,7 +292,7 @@ export const operations: readonly OperationDescription[] = [
       'Erases the body, headers and other texts of the message on all nodes, also on those that are away now. Its id, position and proof remain; reading it then returns 410. A repeated request has the same result.',
     scope: 'messages:erase',
     parameters: [id, earlierToken],
-    query: publishQuerySchema,
+    query: writeQuerySchema,
     answers: [
       {
         status: 204,
@@ -338,7 +339,7 @@ export const operations: readonly OperationDescription[] = [
     id: 'sendOutbox',
     tag: 'offline',
     summary: 'Send messages written offline',
-    description: `Up to ${maxOutboxItems} messages, oldest first. The response has one result per item, in the same order. Valid items are accepted together and in order. If the response is lost, send the same request again. If the whole request fails, nothing was stored; after 413, send fewer items at once.`,
+    description: `Up to ${maxOutboxItems} messages, oldest first. The response has one result per item, in the same order. Valid items are accepted together and in order. If the response is lost or the whole request fails with a retryable error, the items may be stored: send the same request again. After 413, send fewer items at once.`,
     scope: 'messages:write',
     parameters: [earlierToken],
     query: publishQuerySchema,
@@ -356,7 +357,7 @@ export const operations: readonly OperationDescription[] = [
         optional: ['Grapevine-Consistency'],
       },
     ],
-    errors: [...publishErrors, 'INVALID_CURSOR'],
+    errors: [...publishErrors, 'INVALID_CURSOR', 'TOO_FEW_COPIES'],
   },
   {
     method: 'get',
@@ -438,7 +439,7 @@ export const operations: readonly OperationDescription[] = [
     description: 'Removes the schema for exactly this pattern. A repeated request has the same result.',
     scope: 'cluster:admin',
     parameters: [pattern, earlierToken],
-    query: publishQuerySchema,
+    query: writeQuerySchema,
     answers: [{ status: 204, description: 'The change is on disk.', headers: ['Grapevine-Consistency'] }],
     errors: ['DISK_FULL', 'DISK_FAILED', 'OUTCOME_UNKNOWN', 'INVALID_CURSOR', 'NOT_FOUND', 'NOT_YET'],
   },

@@ -7,7 +7,7 @@ import { parseInput } from '@grapevine/shared/http/parse.ts';
 import type { Request, Response, Router } from 'express';
 import { z } from 'zod';
 import { requiredConsistency, tokenJoiner } from '../consistency-header.ts';
-import { noQuerySchema, publishQuerySchema } from '../contract/requests.ts';
+import { noQuerySchema, writeQuerySchema } from '../contract/requests.ts';
 import { messageSchema } from '../contract/responses.ts';
 import { shareMessage } from '../gateway-cache-headers.ts';
 import type { Context } from '../resolvers.ts';
@@ -37,7 +37,7 @@ export function serveMessage(router: Router, ports: ResourcePorts): void {
 
 /** Erases the body of the message on all nodes. A repeated request has the same result. */
 async function eraseMessage(request: Request, response: Response, { client, caller }: Context): Promise<void> {
-  const concern = parseInput(publishQuerySchema, request.query, 'query');
+  const concern = parseInput(writeQuerySchema, request.query, 'query');
   const joined = tokenJoiner(request);
   const { token } = await client.erase(caller, { ids: [idOf(request)], ...concern });
   response.set(consistencyHeader, joined(token)).status(204).end();

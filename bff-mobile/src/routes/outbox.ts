@@ -24,7 +24,7 @@ type Result = z.output<typeof outboxResultSchema>;
 type Slot = { readonly item: OutboxItem } | { readonly rejected: Result };
 
 /**
- * `POST /outbox?acks=&timeoutMs=` `{"items": [{topic, body, idempotencyKey, …}]}`: messages that were written offline, oldest first. Each invalid
+ * `POST /outbox?acks=&timeoutMs=&requireAcks=` `{"items": [{topic, body, idempotencyKey, …}]}`: messages that were written offline, oldest first. Each invalid
  * item gets its own error. The others are accepted together and in order, so that the messages of one device keep their order. The
  * request can be retried: messages that are already stored get the same result.
  */

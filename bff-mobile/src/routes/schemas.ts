@@ -9,7 +9,7 @@ import { hlcHexMs } from '@grapevine/shared/log/hlc.ts';
 import type { Request, Response, Router } from 'express';
 import type { z } from 'zod';
 import { requiredConsistency, tokenJoiner } from '../consistency-header.ts';
-import { checkBodySchema, noQuerySchema, publishQuerySchema, setSchemaQuerySchema } from '../contract/requests.ts';
+import { checkBodySchema, noQuerySchema, setSchemaQuerySchema, writeQuerySchema } from '../contract/requests.ts';
 import type { changedSchemaSchema, schemaInfoSchema } from '../contract/responses.ts';
 import type { JsonReader } from '../read-json.ts';
 import type { Context } from '../resolvers.ts';
@@ -93,7 +93,7 @@ async function putSchema(
 
 async function deleteSchema(request: Request, response: Response, { client, caller }: Context): Promise<void> {
   const pattern = patternOf(request);
-  const concern = parseInput(publishQuerySchema, request.query, 'query');
+  const concern = parseInput(writeQuerySchema, request.query, 'query');
   const joined = tokenJoiner(request);
   const { token } = await client.setSchema(caller, { pattern, ...concern }, requiredConsistency(request));
   response.set(consistencyHeader, joined(token)).status(204).end();

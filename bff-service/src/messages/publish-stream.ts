@@ -105,7 +105,8 @@ function canShare(one: Publication | GrapevineError, first: Publication | Grapev
   if (one instanceof GrapevineError || first === undefined || first instanceof GrapevineError) return one === first;
   // After an unknown outcome, only messages with idempotency keys can be sent again.
   const [hasKey, firstHasKey] = [one, first].map(({ draft }) => draft.idempotencyKey !== undefined);
-  return one.acks === first.acks && one.timeoutMs === first.timeoutMs && hasKey === firstHasKey;
+  const waitsAlike = one.acks === first.acks && one.timeoutMs === first.timeoutMs;
+  return waitsAlike && one.requireAcks === first.requireAcks && hasKey === firstHasKey;
 }
 
 async function store(
@@ -117,13 +118,13 @@ async function store(
   const [first] = publications;
   if (first === undefined) return batch.map(failed);
   const { cluster, clock, random, closing, requestTimeoutMs } = ports;
-  const { acks, timeoutMs } = first;
+  const { draft: _draft, ...concern } = first;
   const messages = publications.map(({ draft }) => draft);
   const deadlineMs = clock.monotonicMs() + requestTimeoutMs;
   for (;;) {
     try {
       const affinity = `${caller.identity.subject}\0stream`;
-      const { results, token } = await cluster.publish(caller, { messages, acks, timeoutMs }, affinity);
+      const { results, token } = await cluster.publish(caller, { messages, ...concern }, affinity);
       return results.map((result) => ({ result: { case: 'published', value: publishedView(result, token) } }));
     } catch (thrown) {
       if (caller.signal?.aborted === true) throw thrown;

@@ -22,6 +22,8 @@ export interface Publication {
   /** Nodes that must have the message on disk, and the longest time in milliseconds to wait for them. */
   readonly acks: number;
   readonly timeoutMs: number;
+  /** Whether fewer nodes are an error. */
+  readonly requireAcks: boolean;
 }
 
 export async function publish(
@@ -37,7 +39,12 @@ export async function publish(
 }
 
 /** Throws `INVALID_TOPIC` or `INVALID_ARGUMENT`. */
-export function readPublication({ message, acks, timeoutMs }: PublishRequest | PublishStreamRequest): Publication {
+export function readPublication({
+  message,
+  acks,
+  timeoutMs,
+  requireAcks,
+}: PublishRequest | PublishStreamRequest): Publication {
   if (message === undefined) {
     throw new GrapevineError('INVALID_ARGUMENT', 'message: expected a message, found nothing.');
   }
@@ -45,6 +52,7 @@ export function readPublication({ message, acks, timeoutMs }: PublishRequest | P
     draft: readDraft(message),
     acks: parseInput(acksSchema, given(acks), 'acks'),
     timeoutMs: parseInput(timeoutSchema, given(timeoutMs), 'timeoutMs'),
+    requireAcks,
   };
 }
 

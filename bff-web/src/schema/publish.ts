@@ -37,6 +37,10 @@ const PublishInputType = builder.inputType('PublishInput', {
       description: 'Number of nodes that must have the message on disk before the response is sent. Default: 1.',
     }),
     timeoutMs: t.int({ description: 'Longest time to wait for these nodes, in milliseconds. Default: 5000.' }),
+    requireAcks: t.boolean({
+      description:
+        'Whether it is an error (`TOO_FEW_COPIES`) if fewer than `acks` nodes have the message in time. Needs an idempotency key. Default: false.',
+    }),
   }),
 });
 type PublishInput = typeof PublishInputType.$inferInput;
@@ -81,7 +85,7 @@ builder.mutationFields((t) => ({
   }),
   publishBatch: t.field({
     type: [PublishPayloadType],
-    description: `Publishes all messages, in order, or none; at most ${limits.publishBatch}. The largest \`acks\` and \`timeoutMs\` among them apply to all.`,
+    description: `Publishes all messages, in order, or none; at most ${limits.publishBatch}. The largest \`acks\` and \`timeoutMs\` among them apply to all, and so does \`requireAcks\`.`,
     args: { input: t.arg({ type: [PublishInputType], required: true }) },
     extensions: { ...batchRules },
     resolve: (_root, { input }, context) => publish(readBatch(input), context),
@@ -89,11 +93,12 @@ builder.mutationFields((t) => ({
 }));
 
 async function publish(inputs: readonly Input[], context: GraphContext): Promise<PublishPayload[]> {
-  const messages = inputs.map(({ acks: _acks, timeoutMs: _timeoutMs, ...draft }) => draft);
+  const messages = inputs.map(({ acks: _acks, timeoutMs: _timeoutMs, requireAcks: _requireAcks, ...draft }) => draft);
   const { results, token: written } = await context.cluster.publish(context.caller, {
     messages,
     acks: largest(inputs.map(({ acks }) => acks)),
     timeoutMs: largest(inputs.map(({ timeoutMs }) => timeoutMs)),
+    requireAcks: inputs.some(({ requireAcks }) => requireAcks),
   });
   if (results.length !== inputs.length) throw new GrapevineError('INTERNAL', 'The response lacks messages.');
   const { consistency } = context;
@@ -113,6 +118,7 @@ async function publish(inputs: readonly Input[], context: GraphContext): Promise
 const inputSchema = draftSchema.extend({
   acks: publishRequestSchema.shape.acks.unwrap().optional(),
   timeoutMs: publishRequestSchema.shape.timeoutMs.unwrap().optional(),
+  requireAcks: z.boolean().optional(),
 });
 type Input = z.output<typeof inputSchema>;
 const batchSchema = fewDrafts.pipe(z.array(inputSchema));

@@ -104,6 +104,11 @@ export interface MessageStreamRequest extends StreamRequest {
   readonly newestPerKey?: boolean;
 }
 
+export interface PublishOrder extends PublishRequestInput {
+  /** Whether it is an error if fewer than `acks` nodes have the messages in time. */
+  readonly requireAcks?: boolean | undefined;
+}
+
 /** `acknowledged` is false if fewer than `acks` nodes had all messages in time. The messages are accepted, but not yet on enough nodes. */
 export interface PublishOutcome extends Omit<PublishResponse, 'results'> {
   readonly results: readonly (PublishResult & { readonly idMayChange: boolean })[];
@@ -146,8 +151,20 @@ export class ClusterClient implements Stoppable {
    * Publishes all messages, in order, or none. Retries at another node only if the first one certainly did not store them, or if every
    * message has an idempotency key. Publishes with the same key go to the same node while it is available, from every BFF, so that two nodes
    * rarely accept the same key at the same time. With `affinity`, all requests with the same text do.
+   *
+   * With `requireAcks`, throws `TOO_FEW_COPIES` instead of returning an outcome that is not acknowledged. The messages are stored then, so each
+   * needs an idempotency key that makes the retry safe.
    */
-  async publish(caller: Caller, request: PublishRequestInput, affinity?: string): Promise<PublishOutcome> {
+  async publish(
+    caller: Caller,
+    { requireAcks = false, ...request }: PublishOrder,
+    affinity?: string,
+  ): Promise<PublishOutcome> {
+    const repeatable = request.messages.every(({ idempotencyKey }) => idempotencyKey !== undefined);
+    if (requireAcks && !repeatable) {
+      const message = 'requireAcks: expected an idempotency key for every message, so that a retry is safe.';
+      throw new GrapevineError('INVALID_ARGUMENT', message);
+    }
     const firstKey = request.messages.find(({ idempotencyKey }) => idempotencyKey !== undefined)?.idempotencyKey;
     const preferred = affinity ?? (firstKey === undefined ? undefined : `${caller.identity.subject}\0${firstKey}`);
     const { acks = 1, timeoutMs } = request;
@@ -157,7 +174,7 @@ export class ClusterClient implements Stoppable {
         path: '/v1/messages',
         ...(preferred === undefined ? {} : { affinity: preferred }),
         body: JSON.stringify(request),
-        repeatable: request.messages.every((message) => message.idempotencyKey !== undefined),
+        repeatable,
         // A publish with one ack does not wait for other nodes.
         waitsMs: acks > 1 ? (timeoutMs ?? 5_000) : 0,
         ...(acks > 1 && timeoutMs !== undefined
@@ -171,7 +188,12 @@ export class ClusterClient implements Stoppable {
       const hasKey = request.messages[i]?.idempotencyKey !== undefined;
       return { ...result, idMayChange: result.idMayChange ?? hasKey };
     });
-    return { results, token: body.token, acknowledged: status === 201 };
+    const acknowledged = status === 201;
+    if (requireAcks && !acknowledged) {
+      const heldBy = Math.min(...results.map((result) => result.heldBy));
+      throw new GrapevineError('TOO_FEW_COPIES', `Expected copies on ${acks} nodes, found ${heldBy} in time.`);
+    }
+    return { results, token: body.token, acknowledged };
   }
 
   /** Returns topics in byte order of their names, starting after the name `after`. */

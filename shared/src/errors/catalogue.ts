@@ -147,6 +147,13 @@ export const catalogue = {
       'Retry shortly, or use another node. If the error persists, the messages are on a node that is away, or lost: continue without the token.',
     retryable: true,
   },
+  TOO_FEW_COPIES: {
+    status: 409,
+    title: 'Fewer nodes than requested have the message',
+    remedy:
+      'Retry with the same idempotency key, which stores the message once. It may be delivered meanwhile. If the error persists, check that `acks` nodes are running and reach each other.',
+    retryable: true,
+  },
   REPAIR_UNDER_WAY: {
     status: 409,
     title: 'Another repair is running on this node',

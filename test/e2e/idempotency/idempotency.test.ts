@@ -5,6 +5,7 @@ import type { PublishResult } from '@grapevine/shared/contracts/node-api.ts';
 import { pauseProcess } from '../../fixtures/pause-process.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
+import { errorOf, request } from '../clients.ts';
 import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
 import { type NodeApi, nodeApis, untilRootsEqual } from '../node-api.ts';
 
@@ -53,6 +54,45 @@ async function requireOne(key: string): Promise<string> {
   assert.equal(ids.size, 1);
   return [...ids][0] ?? '';
 }
+
+/** For each API: the path and the request that publish `message` with the options of `concern`. */
+const publishes = {
+  REST: ({ idempotencyKey = '', body }, concern) => [
+    `/mobile/v1/topics/${topic}/messages?${new URLSearchParams(concern)}`,
+    { json: { body }, headers: idempotencyKey === '' ? {} : { 'idempotency-key': idempotencyKey } },
+  ],
+  outbox: (message, concern) => [`/mobile/v1/outbox?${new URLSearchParams(concern)}`, { json: { items: [message] } }],
+  GraphQL: (message, concern) => {
+    const query = 'mutation ($input: PublishInput!) { publish(input: $input) { heldBy } }';
+    return ['/web/graphql', { json: { query, variables: { input: { ...message, ...concern } } } }];
+  },
+  Connect: (message, concern) => ['/grapevine.v1.Messages/Publish', { json: { message, ...concern } }],
+};
+
+/** Returns the code of the error, if there is one. */
+async function publishRequiring(api, acks, message) {
+  const concern = { acks, timeoutMs: acks > nodes.length ? 1 : 20_000, requireAcks: true };
+  const [path, options] = publishes[api]({ topic, ...message }, concern);
+  const response = await request(cluster.gateway + path, { ...options, token: cluster.tokens.operator });
+  return api === 'Connect' && response.status !== 200 ? response.body.details[0].debug.code : errorOf(response)?.code;
+}
+
+for (const api of Object.keys(publishes)) {
+  test(`${api}: with requireAcks, too few copies are an error, and the retry stores nothing twice`, async () => {
+    const message = { body: `required-${api} copies`, idempotencyKey: `required-${api}` };
+    assert.equal(await publishRequiring(api, 4, message), 'TOO_FEW_COPIES');
+    assert.equal(await publishRequiring(api, 3, message), undefined);
+    for (const node of nodes) {
+      assert.equal((await node.topic(topic)).filter(({ body }) => body === message.body).length, 1, node.name);
+    }
+  });
+}
+
+test('requireAcks is refused without an idempotency key', async () => {
+  for (const api of ['REST', 'GraphQL', 'Connect']) {
+    assert.equal(await publishRequiring(api, 2, { body: 'no key' }), 'INVALID_ARGUMENT', api);
+  }
+});
 
 test('one key that two disconnected nodes accepted is one message on all nodes', async () => {
   const [one, two, three] = nodes;
