@@ -249,3 +249,53 @@ test('a stop waits for open requests', async () => {
   await stopped;
   assert.deepEqual([queue.settled, queue.backlog], [['"open"'], ['"next"']]);
 });
+
+for (const [status, longestMs] of [
+  [400, 0],
+  [404, 0],
+  [422, 0],
+  [500, 150_000],
+] as const) {
+  test(`messages that always get ${status} do not keep a later one waiting for more than ${longestMs} ms`, async () => {
+    const arrived = Promise.withResolvers<number>();
+    const { port } = await startReceiver(async (request, response) => {
+      const isGood = (await buffer(request)).toString() === 'good';
+      if (isGood) arrived.resolve(clock.monotonicMs());
+      response.writeHead(isGood ? 204 : status).end();
+    });
+    const { queue, clock } = startEndpoint(port, { concurrency: 1 });
+    for (let i = 0; i < 30; i++) queue.publish(`bad ${i}`);
+    queue.publish('good');
+    const atMs = await arrived.promise;
+    assert.ok(atMs <= longestMs, `it arrived at ${atMs} ms of simulated time`);
+  });
+}
+
+test('messages that fail once more do not make the endpoint wait', async () => {
+  const { port } = await startReceiver((_request, response) => response.writeHead(503).end());
+  const { queue, lines } = startEndpoint(port);
+  for (let i = 0; i < 4; i++) queue.publish(`${i}`);
+  await until('they are given up', () => queue.dead.length === 4);
+  assert.doesNotMatch(lines.join('\n'), /webhooks wait/);
+});
+
+test('interim responses are skipped', async () => {
+  const { port } = await startReceiver((_request, response) => {
+    response.writeContinue();
+    response.writeProcessing();
+    response.end();
+  });
+  const { queue } = startEndpoint(port);
+  queue.publish('"once"');
+  await until('the attempt has ended', () => queue.settled.length + queue.delays.length > 0);
+  assert.deepEqual(queue.delays, []);
+});
+
+test('a receiver that switches protocols has not taken the webhook', async () => {
+  const { port } = await startReceiver(({ socket }) => {
+    socket.write('HTTP/1.1 101 Switching Protocols\r\nconnection: upgrade\r\nupgrade: other\r\n\r\n');
+  });
+  const { queue } = startEndpoint(port);
+  queue.publish('"refused"');
+  await until('it is given up', () => queue.dead.length === 1);
+});

@@ -102,7 +102,7 @@ export class Endpoint implements Stoppable {
     isOver.abort();
     clearTimeout(timer);
     this.#ports.metrics.forget(this.name);
-    await this.#ports.receiver.close();
+    this.#ports.receiver.close();
   }
 
   async #run(): Promise<void> {
@@ -183,9 +183,8 @@ export class Endpoint implements Stoppable {
       log.error({ ...delivery, reason }, 'this endpoint is paused until an operator lets it continue');
       throw new RetryLater(reason, 0);
     }
-    const { retryAfterMs } = outcome;
-    this.#breaker.failed(nowMs, retryAfterMs);
-    const delayMs = Math.max(retryAfterMs ?? 0, retryDelayMs(job.attempt, random));
+    this.#breaker.failed(nowMs, outcome, job.attempt);
+    const delayMs = Math.max(outcome.retryAfterMs ?? 0, retryDelayMs(job.attempt, random));
     log.warn({ ...delivery, reason, retryInMs: Math.round(delayMs) }, 'a webhook was not delivered');
     throw new RetryLater(reason, delayMs);
   }

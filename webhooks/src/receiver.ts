@@ -1,9 +1,11 @@
+import { Agent, type IncomingMessage, type OutgoingHttpHeaders, request } from 'node:http';
+import { Agent as TlsAgent } from 'node:https';
 import { isIP, type LookupFunction } from 'node:net';
 import type { EndpointConfig } from '@grapevine/shared/config/schema.ts';
 import { connectionError } from '@grapevine/shared/http/connection-error.ts';
 import { checkedLookup } from '@grapevine/shared/http/forbidden-target.ts';
 import { release } from '@grapevine/shared/release.ts';
-import { Agent, buildConnector, type Dispatcher, request } from 'undici';
+import type { Failure } from './breaker.ts';
 import { retryAfterMs } from './retry-after.ts';
 import { signatureHeaders } from './signature.ts';
 import type { TargetRules } from './target-rules.ts';
@@ -20,12 +22,7 @@ export type Outcome =
   | { readonly kind: 'delivered' }
   /** The receiver wants no more webhooks. */
   | { readonly kind: 'gone' }
-  | {
-      readonly kind: 'failed';
-      readonly reason: string;
-      /** For how long the receiver wants no requests, if it said so. */
-      readonly retryAfterMs?: number;
-    };
+  | ({ readonly kind: 'failed'; readonly reason: string } & Failure);
 
 /** Shorter than the 5 s after which many servers close idle connections: a request on a closing connection is lost. */
 const idleSocketMs = 4_000;
@@ -39,11 +36,13 @@ export interface ReceiverOptions {
   readonly lookup?: LookupFunction;
 }
 
-/** The server that an endpoint's URL names. */
+/** The server that an endpoint's URL names. Uses Node's HTTP client, because undici fails on a `100 Continue` that it did not ask for. */
 export class Receiver {
   readonly #config: EndpointConfig;
   /** With names in lower case, so that a configured header replaces the usual one. */
   readonly #headers: Readonly<Record<string, string>>;
+  readonly #url: URL;
+  readonly #rules: TargetRules;
   readonly #agent: Agent;
 
   constructor({ config, rules, lookup }: ReceiverOptions) {
@@ -51,12 +50,13 @@ export class Receiver {
     this.#headers = Object.fromEntries(
       Object.entries(config.headers).map(([name, value]) => [name.toLowerCase(), value]),
     );
-    this.#agent = new Agent({
-      connections: config.concurrency,
-      allowH2: false,
-      keepAliveTimeout: idleSocketMs,
-      keepAliveMaxTimeout: idleSocketMs,
-      connect: checkedConnector(rules, config.timeoutMs, lookup),
+    this.#url = new URL(config.url);
+    this.#rules = rules;
+    this.#agent = new (this.#url.protocol === 'https:' ? TlsAgent : Agent)({
+      maxSockets: config.concurrency,
+      keepAlive: true,
+      timeout: idleSocketMs,
+      lookup: checkedLookup((host) => rules.reasonAgainst(host), lookup),
     });
   }
 
@@ -66,23 +66,15 @@ export class Receiver {
     const { id, topic, text, contentType } = webhook;
     const timeout = AbortSignal.timeout(timeoutMs);
     try {
-      const response = await request(url, {
-        method: 'POST',
-        dispatcher: this.#agent,
-        signal: AbortSignal.any([signal, timeout]),
-        headersTimeout: 0,
-        bodyTimeout: 0,
-        headers: {
-          'user-agent': `Grapevine/${release().version}`,
-          'grapevine-topic': topic,
-          ...this.#headers,
-          'content-type': contentType,
-          ...signatureHeaders({ id, atMs: nowMs, body: text }, secrets),
-        },
-        body: text,
-      });
-      // The status decides; the rest of the response only has to be read for the next request on this connection.
-      response.body.dump({ limit: maxResponseBytes }).catch(() => {});
+      const headers = {
+        'user-agent': `Grapevine/${release().version}`,
+        'grapevine-topic': topic,
+        ...this.#headers,
+        'content-type': contentType,
+        ...signatureHeaders({ id, atMs: nowMs, body: text }, secrets),
+      };
+      const response = await this.#post(headers, text, AbortSignal.any([signal, timeout]));
+      discardBody(response);
       return outcomeOf(response, nowMs, url);
     } catch (error) {
       if (timeout.aborted) return { kind: 'failed', reason: `no response within ${timeoutMs} ms` };
@@ -90,26 +82,35 @@ export class Receiver {
     }
   }
 
-  async close(): Promise<void> {
-    await this.#agent.destroy();
+  close(): void {
+    this.#agent.destroy();
+  }
+
+  #post(headers: OutgoingHttpHeaders, body: string, signal: AbortSignal): Promise<IncomingMessage> {
+    const { hostname } = this.#url;
+    // Sockets look names up, but not addresses, so these are checked here.
+    const reason = isIP(hostname.replace(/^\[|\]$/g, '')) === 0 ? undefined : this.#rules.reasonAgainst(hostname);
+    if (reason !== undefined) return Promise.reject(new Error(reason));
+    return new Promise((resolve, reject) => {
+      request(this.#url, { method: 'POST', agent: this.#agent, headers, signal }, resolve)
+        .on('error', reject)
+        .on('close', () => reject(new Error('the connection was closed without a response')))
+        // With a string, Node would encode the headers as UTF-8 too.
+        .end(Buffer.from(body));
+    });
   }
 }
 
-/** Connects only to addresses that `rules` allow. Sockets look names up, but not addresses, so these are checked here. */
-function checkedConnector(rules: TargetRules, timeout: number, lookup?: LookupFunction): buildConnector.connector {
-  const reasonAgainst = (host: string): string | undefined => rules.reasonAgainst(host);
-  const options = { timeout, lookup: checkedLookup(reasonAgainst, lookup), allowH2: false };
-  // The type also requires a port, which undici takes from the URL.
-  const connect = buildConnector(options as buildConnector.BuildOptions);
-  return (target, callback) => {
-    const reason =
-      isIP(target.hostname.replace(/^\[|\]$/g, '')) === 0 ? undefined : rules.reasonAgainst(target.hostname);
-    if (reason === undefined) connect(target, callback);
-    else callback(new Error(reason), null);
-  };
+/** The status decides; the rest of a response only has to be read for the next request on its connection. */
+function discardBody(response: IncomingMessage): void {
+  let bytes = 0;
+  response.on('data', (chunk: Buffer) => {
+    bytes += chunk.length;
+    if (bytes > maxResponseBytes) response.destroy();
+  });
 }
 
-function outcomeOf({ statusCode, headers }: Dispatcher.ResponseData, nowMs: number, url: string): Outcome {
+function outcomeOf({ statusCode = 0, headers }: IncomingMessage, nowMs: number, url: string): Outcome {
   if (statusCode >= 200 && statusCode < 300) return { kind: 'delivered' };
   if (statusCode === 410) return { kind: 'gone' };
   const { location } = headers;
@@ -119,5 +120,5 @@ function outcomeOf({ statusCode, headers }: Dispatcher.ResponseData, nowMs: numb
   const redirect = target === null ? '' : `, a redirect to ${target.origin} that is not followed`;
   const waitMs = retryAfterMs(headers['retry-after'], nowMs);
   const reason = `the response has status ${statusCode}${redirect}`;
-  return { kind: 'failed', reason, ...(waitMs === undefined ? {} : { retryAfterMs: waitMs }) };
+  return { kind: 'failed', reason, status: statusCode, ...(waitMs === undefined ? {} : { retryAfterMs: waitMs }) };
 }

@@ -10,6 +10,8 @@ const cases: readonly [header: string | string[] | undefined, ms: number | undef
   ['9'.repeat(400), 3_600_000],
   ['Sat, 31 Jan 2026 12:00:30 GMT', 30_000],
   ['Sat, 31 Jan 2026 11:00:00 GMT', 0],
+  ['Sat Jan 31 12:00:30 2026', 30_000],
+  ['12/31/2026', undefined],
   ['soon', undefined],
   ['', undefined],
   [['1', '2'], undefined],
