@@ -18,6 +18,11 @@ describe('the headers for work queues', () => {
       ' 2030-01-02T09:00+01:00 ',
       '2030-01-02 08:00:00z',
       'Wed, 02 Jan 2030 08:00:00 GMT',
+      'Wed Jan 02 2030 09:00:00 GMT+0100',
+      'January 2, 2030 8:00 AM UTC',
+      'Jan  2 08:00:00 2030 GMT',
+      '2030/01/02 03:00 -0500',
+      '2030-01-02 08:00:00.000 +0000 UTC',
     ];
     for (const time of sameMoment) {
       assert.deepEqual(delivery({ 'grapevine-deliver-at': time }), [1, '2030-01-02T08:00:00.000Z'], time);
@@ -52,6 +57,23 @@ describe('the headers for work queues', () => {
     }
   });
 
+  it('name a time zone that has one meaning', () => {
+    const problem = (zone) => deliveryProblem({ 'grapevine-cron': '0 8 * * *', 'grapevine-timezone': zone });
+    for (const zone of ['', ' ', 'BST', 'ist', 'CST', 'EST'])
+      assert.match(problem(zone), /^grapevine-timezone: /, zone);
+    for (const zone of ['utc', 'GMT', 'CET', 'Japan', 'EST5EDT', '+05:30'])
+      assert.equal(problem(zone), undefined, zone);
+  });
+
+  it('can name the month first if the day cannot be a month', () => {
+    assert.equal(deliveryProblem({ 'grapevine-deliver-at': '03/25/2040 08:00 UTC' }), undefined);
+  });
+
+  it('keep the time of a stored message, even if it is ambiguous', () => {
+    const { deliverAtMs } = deliveryOf({ 'grapevine-deliver-at': '05.03.2040 08:00 UTC' }, publishedMs);
+    assert.equal(deliverAtMs, Date.parse('2040-05-03T08:00Z'));
+  });
+
   it('can have a time zone without a cron expression, as in release 0.1.0', () => {
     assert.equal(deliveryProblem({ 'grapevine-timezone': 'Europe/Berlin' }), undefined);
   });
@@ -65,6 +87,15 @@ describe('the headers for work queues', () => {
         '',
         '2030-02-30T00:00:00Z',
         '2030-04-31',
+        '05.03.2040 08:00 UTC',
+        '05/03/2040 08:00 UTC',
+        '05-03-2040',
+        '5 Mar 40 08:00 GMT',
+        '5-Mar-2040',
+        '30 Feb 2040 08:00 GMT',
+        'tomorrow 8 UTC',
+        'Mar 5 08:00 UTC',
+        '2040-03-05 08:00 EST UTC',
       ],
       'grapevine-delay-ms': ['5m', '-1', '1.5', ''],
       'grapevine-priority': ['urgent', '1', 'constructor', '__proto__'],

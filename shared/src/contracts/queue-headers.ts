@@ -1,6 +1,7 @@
 /** Headers of messages that work queues read or write. */
 import { nameHash } from '../name-hash.ts';
 import { expected } from './expected.ts';
+import { isMoment } from './moment.ts';
 import { nextRunMs, type Repetition } from './repetition.ts';
 import { longestTopicName } from './topic-name.ts';
 
@@ -31,40 +32,32 @@ export const jobAuthorHeader = 'grapevine-job-author';
 
 const priorities = new Map(Object.entries({ high: 0, normal: 1, low: 2 } as const));
 
-/** A time without a zone would mean another moment at each node. A date alone means midnight in UTC. */
-const zoned = /^\d{4}-\d\d-\d\d$|(?:Z|GMT|UTC|[+-]\d\d:?\d\d)$/i;
 /** Up to 31 years. */
 const milliseconds = /^\d{1,12}$/;
 
 type Headers = Readonly<Record<string, string>>;
 
-/** What a header has to contain, with its reader, which returns undefined for anything else. */
-const readers = {
+/** What a header has to contain to be published. */
+const forms = {
   [deliverAtHeader]: {
-    read: (text: string): number | undefined => {
-      const atMs = zoned.test(text) && !isAfterEndOfMonth(text) ? Date.parse(text) : Number.NaN;
-      return Number.isNaN(atMs) ? undefined : Math.max(0, atMs);
-    },
-    expects: 'a time in ISO 8601 with its zone, such as 2030-01-31T08:00:00Z',
+    isValid: isMoment,
+    expects: 'a time with an unambiguous date and a zone, such as 2030-01-31T08:00:00Z',
   },
   [delayHeader]: {
-    read: (text: string): number | undefined => (milliseconds.test(text) ? Number(text) : undefined),
+    isValid: (text: string): boolean => milliseconds.test(text),
     expects: 'a whole number of milliseconds, at most 12 digits',
   },
   [priorityHeader]: {
-    read: (text: string): number | undefined => priorities.get(text.toLowerCase()),
+    isValid: (text: string): boolean => priorities.has(text.toLowerCase()),
     expects: 'high, normal or low',
   },
 } as const;
 
-/** `Date.parse` takes 30 February for a day in March. */
-function isAfterEndOfMonth(time: string): boolean {
-  const [date, day] = /^\d{4}-\d\d-(\d\d)/.exec(time) ?? [];
-  return date !== undefined && new Date(date).getUTCDate() !== Number(day);
+/** Stored messages can have ambiguous times, which release 0.2.0 accepted. All nodes have to read them alike. */
+function storedTimeMs(text: string): number {
+  const isZoned = /^\d{4}-\d\d-\d\d$|(?:Z|GMT|UTC|[+-]\d\d:?\d\d)$/i.test(text);
+  return (isZoned && Date.parse(text)) || 0;
 }
-
-/** The headers that say when and how urgently a message is delivered. */
-export const deliveryHeaders = [deliverAtHeader, delayHeader, priorityHeader] as const;
 
 /** The key by which work queues order a message, and which its worker gets. */
 export function jobKeyOf({
@@ -96,33 +89,36 @@ function repetitionProblem(headers: Headers): string | undefined {
   if (repetition.cron.includes(':')) {
     return `${cronHeader}: ${expected('a cron expression such as 0 8 * * *').error({ input: repetition.cron })}`;
   }
+  const zoneProblem = timezoneProblem(repetition.timezone);
+  if (zoneProblem !== undefined) return `${timezoneHeader}: ${zoneProblem}`;
   try {
     if (Number.isFinite(nextRunMs(repetition, Date.now()))) return undefined;
     return `${cronHeader}: this time never comes`;
   } catch (error) {
-    const { timezone: input } = repetition;
-    if (!isTimezone(input)) return `${timezoneHeader}: ${expected('a name such as Europe/Berlin').error({ input })}`;
     // The library begins with the name of its class, and ends with a full stop.
     return `${cronHeader}: ${String(error).replace(/^.*?CronPattern: |\.$/g, '')}`;
   }
 }
 
-function isTimezone(timeZone: string): boolean {
+/** Other names of three letters mean several zones, or a fixed offset that few expect: `Intl` takes BST for Bangladesh. */
+const clearAbbreviations = /^(?:UTC|UCT|GMT|WET|CET|MET|EET|HST|JST|PRC|ROC|ROK)$/i;
+
+function timezoneProblem(input: string): string | undefined {
+  const problem = expected('a name such as Europe/Berlin').error({ input });
+  if (/^[a-z]{3}$/i.test(input) && !clearAbbreviations.test(input)) return `${problem}; abbreviations are ambiguous`;
   try {
-    Intl.DateTimeFormat('en', { timeZone });
-    return true;
+    Intl.DateTimeFormat('en', { timeZone: input });
+    return undefined;
   } catch {
-    return false;
+    return problem;
   }
 }
 
 /** Returns the error message for the first header that says so in a form that no node understands; undefined if there is none. */
 export function deliveryProblem(headers: Headers): string | undefined {
-  for (const name of deliveryHeaders) {
+  for (const [name, { isValid, expects }] of Object.entries(forms)) {
     const input = headers[name];
-    const { read, expects } = readers[name];
-    if (input !== undefined && read(input.trim()) === undefined)
-      return `${name}: ${expected(expects).error({ input })}`;
+    if (input !== undefined && !isValid(input.trim())) return `${name}: ${expected(expects).error({ input })}`;
   }
   return repetitionProblem(headers);
 }
@@ -132,14 +128,11 @@ export function deliveryOf(
   headers: Headers,
   publishedMs: number,
 ): { readonly priority: 0 | 1 | 2; readonly deliverAtMs: number } {
-  const read = (name: (typeof deliveryHeaders)[number]): number | undefined => {
-    const text = headers[name];
-    return text === undefined ? undefined : readers[name].read(text.trim());
-  };
-  const delayMs = read(delayHeader) ?? 0;
+  const delay = headers[delayHeader]?.trim() ?? '';
+  const delayMs = milliseconds.test(delay) ? Number(delay) : 0;
   const delayedUntilMs = delayMs > 0 ? publishedMs + delayMs : 0;
   const priority = priorities.get(headers[priorityHeader]?.trim().toLowerCase() ?? '') ?? 1;
-  return { priority, deliverAtMs: Math.max(read(deliverAtHeader) ?? 0, delayedUntilMs) };
+  return { priority, deliverAtMs: Math.max(storedTimeMs(headers[deliverAtHeader]?.trim() ?? ''), delayedUntilMs) };
 }
 
 /** Headers of a dead letter. They say where it comes from and why it failed. */
