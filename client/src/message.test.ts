@@ -66,3 +66,7 @@ test('invalid times are refused with the name of their option', () => {
     assert.throws(() => draftOf('orders', 'x', invalid), { name: 'TypeError', message });
   }
 });
+
+test('a delay that has passed means now', () => {
+  assert.deepEqual(draftOf('jobs', 'x', { delayMs: -5 }).headers, { 'grapevine-delay-ms': '0' });
+});

@@ -66,7 +66,7 @@ export function draftOf(topic: string, body: unknown, options: PublishOptions): 
   requireTimes(options);
   const delivery = {
     ...(deliverAt === undefined ? {} : { 'grapevine-deliver-at': deliverAt.toISOString() }),
-    ...(delayMs === undefined ? {} : { 'grapevine-delay-ms': String(Math.ceil(delayMs)) }),
+    ...(delayMs === undefined ? {} : { 'grapevine-delay-ms': String(Math.max(0, Math.ceil(delayMs))) }),
     ...(cron === undefined ? {} : { 'grapevine-cron': cron }),
     ...(timezone === undefined ? {} : { 'grapevine-timezone': timezone }),
     ...(priority === undefined ? {} : { 'grapevine-priority': priority }),
