@@ -22,8 +22,8 @@ async function connectTo(server) {
 }
 
 /** A server that handles each request with `onStream`. */
-function http2Server(onStream) {
-  const server = createHttp2Server();
+function http2Server(onStream, settings = {}) {
+  const server = createHttp2Server({ settings });
   server.on('stream', (stream, headers) => {
     stream.on('error', () => {});
     onStream(stream, headers);
@@ -70,6 +70,18 @@ test('an aborted request ends at the server too', async () => {
   abort.abort();
   await assert.rejects(response);
   await closed.promise;
+});
+
+test('more requests stay open than the server allows on one connection', { timeout: 30_000 }, async () => {
+  const sessions = new Set();
+  const neverEnd = (stream) => {
+    sessions.add(stream.session);
+    stream.respond({ ':status': 200 });
+  };
+  const connection = await connectTo(http2Server(neverEnd, { maxConcurrentStreams: 3 }));
+  assert.ok(await connection.isReady());
+  await Promise.all(Array.from({ length: 10 }, () => connection.post('/', request())));
+  assert.equal(sessions.size, 4);
 });
 
 test('servers that do not speak HTTP/2 are recognized, also if they say nothing', async () => {

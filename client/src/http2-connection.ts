@@ -17,6 +17,7 @@ type Http2Headers = Readonly<Record<string, string | number | undefined>>;
 interface Http2Session {
   readonly closed: boolean;
   readonly destroyed: boolean;
+  readonly remoteSettings: { readonly maxConcurrentStreams?: number };
   request(headers: Http2Headers): Http2Stream;
   on(event: 'connect' | 'remoteSettings' | 'close', listener: () => void): this;
   on(event: 'error', listener: (error: { readonly code?: string }) => void): this;
@@ -46,19 +47,25 @@ const reconnectMs = 10_000;
 const idleMs = 4_000;
 /** How much of the responses may be on its way. The default of 64 KB would limit streams from far away to 1 MB/s. */
 const windowBytes = 1024 * 1024;
+/** Connections to the server. With the 128 streams that nginx allows on each, they carry more subscriptions than a cluster serves. */
+const maxSessions = 64;
 /** Code with which a client resets a request that it does not need any more. */
 const cancel = 8;
 /** Responses with these have no body, and `Response` accepts none. */
 const statusesWithoutBody = [204, 205, 304];
 
-/** Sends requests by HTTP/2, all on one connection. Only Node offers this: browsers decide by themselves. */
+/**
+ * Sends requests by HTTP/2. Only Node offers this: browsers decide by themselves. Opens another connection when the server allows no more streams
+ * on the open ones, because Node would hold the request back until a stream ends, and subscriptions never do.
+ */
 export class Http2Connection {
   readonly #http2: Http2Module;
   readonly #url: string;
-  #session: Http2Session | undefined;
+  /** With the number of their open streams. */
+  readonly #sessions = new Map<Http2Session, number>();
   #connecting: Promise<Http2Session | undefined> | undefined;
   #failedMs: number | undefined;
-  #openStreams = 0;
+  #wasAccepted = false;
 
   private constructor(http2: Http2Module, url: string) {
     this.#http2 = http2;
@@ -77,7 +84,7 @@ export class Http2Connection {
   /** Resolves with whether requests can be sent. If the server does not speak HTTP/2, this is false until a later attempt has succeeded. */
   async isReady(): Promise<boolean> {
     if (usesOwnDispatcher()) return false;
-    if (this.#open !== undefined) return true;
+    if (this.#open.length > 0) return true;
     if (this.#failedMs === undefined) return (await this.#connect()) !== undefined;
     if (Date.now() - this.#failedMs > reconnectMs) void this.#connect();
     return false;
@@ -85,22 +92,36 @@ export class Http2Connection {
 
   /** False if the application's rules for requests forbid HTTP/2, or the server has refused it and never accepted it. */
   get isSupported(): boolean {
-    return !usesOwnDispatcher() && (this.#session !== undefined || this.#failedMs === undefined);
+    return !usesOwnDispatcher() && (this.#wasAccepted || this.#failedMs === undefined);
   }
 
   /** Posts to a path. Rejects if no response arrives, or `signal` is aborted. */
-  post(path: string, { headers, body, signal }: Http2Request): Promise<Response> {
+  async post(path: string, request: Http2Request): Promise<Response> {
+    for (;;) {
+      const session = this.#open.find(
+        (one) => this.#streamsOf(one) < (one.remoteSettings.maxConcurrentStreams ?? Infinity),
+      );
+      if (session !== undefined) return this.#send(session, path, request);
+      if (
+        request.signal.aborted ||
+        this.#open.length === 0 ||
+        this.#sessions.size >= maxSessions ||
+        (await this.#connect()) === undefined
+      ) {
+        throw new Error('There is no connection with room for the request.');
+      }
+    }
+  }
+
+  #send(session: Http2Session, path: string, { headers, body, signal }: Http2Request): Promise<Response> {
     return new Promise((resolve, reject) => {
-      const session = this.#open;
-      if (session === undefined) throw new Error('There is no connection.');
       const stream = session.request({ ':method': 'POST', ':path': path, ...headers });
-      if (this.#openStreams++ === 0) session.ref();
+      this.#count(session, 1);
       const abort = (): void => stream.close(cancel);
       signal.addEventListener('abort', abort);
       stream.on('close', () => {
         signal.removeEventListener('abort', abort);
-        // An idle connection does not keep the process running.
-        if (--this.#openStreams === 0) session.unref();
+        this.#count(session, -1);
         reject(new Error('The request was reset.'));
       });
       stream.on('error', reject);
@@ -110,14 +131,26 @@ export class Http2Connection {
     });
   }
 
-  /** Gives up a connection that no longer responds. */
+  /** Gives up the connections to a server that no longer responds. */
   reset(): void {
-    this.#session?.destroy();
+    for (const session of this.#sessions.keys()) session.destroy();
   }
 
-  get #open(): Http2Session | undefined {
-    const session = this.#session;
-    return session === undefined || session.closed || session.destroyed ? undefined : session;
+  get #open(): readonly Http2Session[] {
+    return [...this.#sessions.keys()].filter(({ closed, destroyed }) => !closed && !destroyed);
+  }
+
+  #streamsOf(session: Http2Session): number {
+    return this.#sessions.get(session) ?? 0;
+  }
+
+  #count(session: Http2Session, change: number): void {
+    if (session.destroyed) return;
+    const streams = this.#streamsOf(session) + change;
+    this.#sessions.set(session, streams);
+    // An idle connection does not keep the process running.
+    if (streams === 0) session.unref();
+    else session.ref();
   }
 
   #connect(): Promise<Http2Session | undefined> {
@@ -137,8 +170,8 @@ export class Http2Connection {
       // Only a server that speaks HTTP/2 sends them.
       session.on('remoteSettings', () => {
         clearTimeout(timer);
-        if (this.#openStreams === 0) session.unref();
-        this.#session = session;
+        this.#count(session, 0);
+        this.#wasAccepted = true;
         this.#failedMs = undefined;
         resolve(session);
       });
@@ -148,12 +181,13 @@ export class Http2Connection {
       });
       session.on('close', () => {
         clearTimeout(timer);
+        const wasOpen = this.#sessions.delete(session);
         // A server that is being restarted says nothing about its protocols.
-        if (this.#session !== session && !isDown) this.#failedMs = Date.now();
+        if (!wasOpen && !isDown) this.#failedMs = Date.now();
         resolve(undefined);
       });
       session.setTimeout(idleMs, () => {
-        if (this.#openStreams === 0) session.close();
+        if (this.#streamsOf(session) === 0) session.close();
       });
     });
   }
