@@ -1,4 +1,5 @@
 import { type ErrorCode, errorFrom, GrapevineError } from './client-error.ts';
+import { ConnectionState } from './connection-state.ts';
 import { Coverage } from './consistency.ts';
 import { Credentials, type TokenSource } from './credentials.ts';
 import { pause, pauseMs, reasonOf, unlessAborted } from './retry.ts';
@@ -38,18 +39,15 @@ export interface CallOptions {
 
 type Ending = Omit<CallOptions, 'retryForMs' | 'onRetry'>;
 
-type Reporter = 'calls' | 'subscriptions';
-
 /** Sends JSON to the gateway's APIs, and retries what can succeed later. Only for calls that are safe to repeat. */
 export class Api {
   readonly credentials: Credentials;
   readonly coverage = new Coverage();
+  readonly connection: ConnectionState;
   /** Undefined if the platform or the application's options do not allow it. */
   readonly services: ServiceApi | undefined;
   readonly #base: string;
   readonly #fetch: typeof fetch;
-  readonly #onConnection: ApiOptions['onConnection'];
-  readonly #failing = new Set<Reporter>();
 
   /** `ownTransport`: the application has replaced a part of the platform, and all requests have to use it. */
   constructor({ url, token, onConnection, fetch = globalThis.fetch }: ApiOptions, ownTransport: boolean) {
@@ -60,7 +58,7 @@ export class Api {
     }
     this.#base = url.replace(/\/+$/, '');
     this.credentials = new Credentials(token);
-    this.#onConnection = onConnection;
+    this.connection = new ConnectionState(onConnection);
     this.#fetch = fetch;
     if (!ownTransport) {
       this.services = ServiceApi.forPlatform(this.#base, (path, body, signal, post) =>
@@ -72,14 +70,6 @@ export class Api {
   /** The gateway's address for WebSockets. */
   get socketUrl(): string {
     return `${this.#base.replace(/^http/, 'ws')}/web/graphql`;
-  }
-
-  /** Records whether calls or subscriptions work, and tells the application when this changes for the whole. */
-  report(reporter: Reporter, error?: GrapevineError): void {
-    const wasFailing = this.#failing.size > 0;
-    if (error === undefined) this.#failing.delete(reporter);
-    else this.#failing.add(reporter);
-    if (this.#failing.size > 0 !== wasFailing) this.#onConnection?.(error);
   }
 
   /** The data of a GraphQL operation. `call` is the same operation of the API for services, which is preferred. Throws `GrapevineError`. */
@@ -114,11 +104,11 @@ export class Api {
     for (let attempt = 0; ; attempt++) {
       try {
         const result = await send();
-        this.report('calls');
+        this.connection.works(this);
         return result;
       } catch (error) {
         if (!(error instanceof GrapevineError && error.retryable)) throw error;
-        this.report('calls', error);
+        this.connection.fails(this, error);
         const waitMs = pauseMs(attempt, error);
         if (Date.now() + waitMs > lastRetryMs) throw error;
         onRetry?.(error);

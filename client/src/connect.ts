@@ -13,10 +13,17 @@ import type { Job } from './job.ts';
 import type { SocketConstructor } from './live-connection.ts';
 import { draftOf, type Message, messageFields, messageFrom, type PublishOptions } from './message.ts';
 import { Outbox, type OutboxOptions, postOutbox, type RefusedMessage } from './outbox.ts';
+import { OwnReads } from './own-reads.ts';
 import { type GroupReport, type GroupSettings, Queue, type WorkOptions } from './queue.ts';
 import { unlessAborted } from './retry.ts';
-import { type PageData, type PublishData, pageCall, publishCall } from './service-calls.ts';
-import { type Erasure, type LiveMessage, type SubscribeOptions, Subscriptions } from './subscriptions.ts';
+import { type Copies, type PageData, type PublishData, pageCall, publishCall } from './service-calls.ts';
+import {
+  type Erasure,
+  type LiveMessage,
+  type SubscribeOptions,
+  type Subscription,
+  Subscriptions,
+} from './subscriptions.ts';
 import { applyTo, TopicState } from './topic-state.ts';
 
 // biome-ignore lint/performance/noBarrelFile: this file is the package's entry, and users need the class to tell errors apart.
@@ -37,6 +44,7 @@ export type {
   Queue,
   RefusedMessage,
   SubscribeOptions,
+  Subscription,
   TopicState,
   WorkOptions,
 };
@@ -49,6 +57,8 @@ export interface ConnectOptions extends ApiOptions {
 export interface PublishCallOptions extends PublishOptions {
   /** Nodes that must have the message on disk before the call returns; 1 when absent. */
   readonly acks?: number;
+  /** Whether fewer than `acks` nodes are an error, `TOO_FEW_COPIES`, which is retried like others. */
+  readonly requireAcks?: boolean;
   /** Ends the call. The message may have been stored. */
   readonly signal?: AbortSignal;
 }
@@ -112,6 +122,11 @@ const listingTopics = `query ($after: String) {
 const proving = `query ($id: ID!) { inclusionProof(id: $id) {
   id origin seq treeSize path entry head { origin size root hlc publicKey signature } } }`;
 
+/** Servers of release 0.2.0 do not know `requireAcks`, so it is only sent if it is needed. */
+function copiesOf(acks: number | undefined, requireAcks: boolean | undefined): Copies {
+  return { ...(acks === undefined ? {} : { acks }), ...(requireAcks === true ? { requireAcks } : {}) };
+}
+
 /** Opens nothing yet: connections are made when they are needed. */
 export function connect(options: ConnectOptions): Grapevine {
   return new Grapevine(options);
@@ -120,18 +135,20 @@ export function connect(options: ConnectOptions): Grapevine {
 export class Grapevine {
   readonly #api: Api;
   readonly #subscriptions: Subscriptions;
+  readonly #reads: OwnReads;
   readonly #outboxes: Outbox[] = [];
   readonly #closing = new AbortController();
 
   constructor(options: ConnectOptions) {
     this.#api = new Api(options, options.fetch !== undefined || options.WebSocket !== undefined);
+    this.#reads = new OwnReads(this.#api.coverage);
     this.#subscriptions = new Subscriptions(this.#api, options.WebSocket ?? globalThis.WebSocket);
   }
 
   /** Publishes text, or another value as JSON. Retries safely: the message is stored once. */
   async publish(topic: string, body: unknown, options: PublishCallOptions = {}): Promise<Published> {
-    const { acks, signal, ...rest } = options;
-    const input = { ...draftOf(topic, body, rest), ...(acks === undefined ? {} : { acks }) };
+    const { acks, requireAcks, signal, ...rest } = options;
+    const input = { ...draftOf(topic, body, rest), ...copiesOf(acks, requireAcks) };
     await unlessAborted(this.#subscriptions.started(), signal);
     const { publish } = await this.#api.graphql<PublishData>(
       publishing,
@@ -149,43 +166,42 @@ export class Grapevine {
    */
   async publishAll(
     messages: readonly Publication[],
-    { acks, signal }: Pick<PublishCallOptions, 'acks' | 'signal'> = {},
+    { acks, requireAcks, signal }: Pick<PublishCallOptions, 'acks' | 'requireAcks' | 'signal'> = {},
   ): Promise<readonly PublishResult[]> {
     const drafts = messages.map(({ topic, body, ...options }) => draftOf(topic, body, options));
-    const results = await postOutbox(this.#api, drafts, this.#call(signal), acks);
+    await unlessAborted(this.#subscriptions.started(), signal);
+    const results = await postOutbox(this.#api, drafts, this.#call(signal), copiesOf(acks, requireAcks));
     return results.map(({ id, error }) =>
       id === undefined ? { error: errorFrom(error, 'The message was refused.') } : { id },
     );
   }
 
   /**
-   * Messages of a topic that are published after this call, each exactly once. Reconnects by itself and continues at any node.
-   * Ends with the loop, or with `signal`.
+   * Messages of a topic that are published after `ready`, or by this client after this call, each exactly once. Reconnects by itself and continues
+   * at any node. Ends with the loop, or with `signal`.
    */
-  subscribe<Body = unknown>(topic: string, options: SubscribeOptions = {}): AsyncGenerator<LiveMessage<Body>, void> {
+  subscribe<Body = unknown>(topic: string, options: SubscribeOptions = {}): Subscription<LiveMessage<Body>> {
     return this.#subscriptions.follow<Body>(topic, options);
   }
 
   /**
-   * Messages of a topic that are erased after this call, so that you can remove your copies:
+   * Messages of a topic that are erased after `ready`, so that you can remove your copies:
    * `for await (const { id } of grapevine.erasures('orders/eu')) hide(id);`
    */
-  erasures(topic: string, options: SubscribeOptions = {}): AsyncGenerator<Erasure, void> {
+  erasures(topic: string, options: SubscribeOptions = {}): Subscription<Erasure> {
     return this.#subscriptions.erasures(topic, options);
   }
 
   /** A page of a topic. It includes everything that this client published before. */
   async messages<Body = unknown>(topic: string, options: PageOptions = {}): Promise<Page<Body>> {
     const { signal, newestPerKey = false, ...bounds } = options;
-    const variables = { ...bounds, topic, consistencyToken: this.#api.coverage.token };
-    const data = await this.#api.graphql<PageData>(
-      pagingOf(newestPerKey),
-      variables,
-      this.#call(signal),
-      pageCall(variables, newestPerKey),
-    );
-    const { edges, pageInfo, consistencyToken } = data.messages;
-    this.#api.coverage.add(consistencyToken, variables.consistencyToken);
+    const { edges, pageInfo, consistencyToken } = await this.#reads.read(async (required, call) => {
+      const variables = { ...bounds, topic, consistencyToken: required };
+      const query = pagingOf(newestPerKey);
+      const { messages } = await this.#api.graphql<PageData>(query, variables, call, pageCall(variables, newestPerKey));
+      this.#api.coverage.add(messages.consistencyToken, required);
+      return messages;
+    }, this.#call(signal));
     return {
       messages: edges.map(({ node }) => messageFrom<Body>(node)),
       hasNextPage: pageInfo.hasNextPage,

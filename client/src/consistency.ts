@@ -16,12 +16,22 @@ export class Coverage {
   #token: string | undefined;
   /** By subscription. Combining the token of every message would take longer than everything else that is done with it. */
   readonly #latest = new Map<object, string>();
+  /** What reads do not wait for. It is kept, because the tokens of open subscriptions still include it. */
+  #abandoned: string | undefined;
 
   /** Reads with this token include all of it. Undefined at the beginning. */
   get token(): string | undefined {
     for (const token of this.#latest.values()) this.add(token);
     this.#latest.clear();
+    if (this.#token !== undefined && this.#abandoned !== undefined) this.#token = beyond(this.#token, this.#abandoned);
     return this.#token;
+  }
+
+  /** Leaves what `token` covers out of all later tokens. Returns false if all of it is left out already. */
+  abandon(token: string): boolean {
+    if (this.#abandoned !== undefined && beyond(token, this.#abandoned) === undefined) return false;
+    this.#abandoned = combineTokens(this.#abandoned, token);
+    return true;
   }
 
   /** `required`: the token that the request contained, if the response covers it. Otherwise both are combined, which makes the token longer. */
@@ -47,6 +57,15 @@ export function combineTokens(a: string | undefined, b: string): string {
     if (known === undefined || known < size) merged.set(origin, size);
   }
   return encode(merged);
+}
+
+/** A token with the origins of which `token` covers more than `other`; undefined if there are none. */
+function beyond(token: string, other: string): string | undefined {
+  const sizes = sizesOf(token);
+  const others = sizesOf(other);
+  if (sizes === undefined || others === undefined) return token === other ? undefined : token;
+  const larger = [...sizes].filter(([origin, size]) => size > (others.get(origin) ?? ''));
+  return larger.length === 0 ? undefined : encode(new Map(larger));
 }
 
 /** Sizes by origin, both as text of fixed length, which sorts like the numbers. */

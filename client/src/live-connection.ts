@@ -82,6 +82,10 @@ export class LiveConnection {
     };
   }
 
+  closeIfUnused(): void {
+    if (this.#listeners.size === 0) this.close();
+  }
+
   close(): void {
     this.#socket.close(1000);
     this.#lose();
@@ -105,7 +109,7 @@ export class LiveConnection {
     const listener = this.#listeners.get(id);
     this.#listeners.delete(id);
     listener?.end(error);
-    if (this.#listeners.size === 0) this.close();
+    this.closeIfUnused();
   }
 
   #send(message: object): void {

@@ -3,6 +3,7 @@ import { errorFrom, type GrapevineError } from './client-error.ts';
 import { type Draft, draftOf, type PublishOptions } from './message.ts';
 import { browserStorage, type OutboxStorage } from './outbox-storage.ts';
 import { pause, pauseMs } from './retry.ts';
+import type { Copies } from './service-calls.ts';
 import type { Subscriptions } from './subscriptions.ts';
 
 /** A message that the cluster refused for good, and why. */
@@ -44,9 +45,10 @@ export async function postOutbox(
   api: Api,
   items: readonly Draft[],
   options: CallOptions,
-  acks?: number,
+  copies: Copies = {},
 ): Promise<readonly Result[]> {
-  const path = `/mobile/v1/outbox${acks === undefined ? '' : `?acks=${acks}`}`;
+  const query = Object.entries(copies).map(([name, value]) => `${name}=${value}`);
+  const path = `/mobile/v1/outbox${query.length === 0 ? '' : `?${query.join('&')}`}`;
   const response = await api.post(path, { items }, options);
   const { results, token } = response as { results: readonly Result[]; token?: string };
   if (token !== undefined) api.coverage.add(token);

@@ -28,7 +28,7 @@ type SendJson = (path: string, body: string, signal: AbortSignal | undefined, po
 const service = '/grapevine.v1.Messages/';
 const streamType = 'application/connect+proto';
 /** Errors that the GraphQL API would return at the same moment too. */
-const passing = ['RATE_LIMITED', 'OVERLOADED', 'NOT_YET'];
+const passing = ['RATE_LIMITED', 'OVERLOADED', 'NOT_YET', 'TOO_FEW_COPIES'];
 /** After a failure of this API alone, the GraphQL API does everything for this time, in milliseconds. */
 const pauseMs = 10_000;
 /** Longest time until a subscription starts, in milliseconds: some proxies hold responses back until these are complete. */

@@ -33,16 +33,19 @@ export interface PageVariables {
   readonly consistencyToken: string | undefined;
 }
 
+/** How many nodes a publish waits for, as all APIs name it. */
+export interface Copies {
+  readonly acks?: number;
+  readonly requireAcks?: true;
+}
+
 /** Returns the call that publishes a message; undefined if only GraphQL can. */
-export function publishCall({
-  acks,
-  ...message
-}: Draft & { readonly acks?: number }): ServiceCall<PublishData> | undefined {
+export function publishCall({ acks, requireAcks, ...message }: Draft & Copies): ServiceCall<PublishData> | undefined {
   const { body: _, ...others } = message;
   if (hasDefault({ ...others, acks })) return undefined;
   return {
     method: 'Publish',
-    request: { message, acks },
+    request: { message, acks, requireAcks },
     dataOf: (response) => {
       type Response = { published: { id: string; heldBy: number; consistencyToken: string } };
       const { id, heldBy, consistencyToken } = (response as Response).published;

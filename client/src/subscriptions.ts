@@ -16,6 +16,15 @@ export interface SubscribeOptions {
   readonly newestPerKey?: boolean | undefined;
 }
 
+/** The items of a subscription, for a `for await` loop. */
+export interface Subscription<Item> extends AsyncGenerator<Item, void> {
+  /**
+   * Resolves when the subscription has begun, so that it includes what any client publishes from then on, or when it was ended. Waits during an
+   * outage, and rejects with an error that a retry cannot solve.
+   */
+  readonly ready: Promise<void>;
+}
+
 /** A message of a subscription. Save `consistencyToken` and pass it as `since` to resume after a restart. */
 export interface LiveMessage<Body = unknown> extends Message<Body> {
   readonly consistencyToken: string;
@@ -47,6 +56,8 @@ interface Place {
 interface FeedListener<Event> {
   readonly next: (event: Event, size: number) => void;
   readonly end: (error?: GrapevineError) => void;
+  /** The subscription is open. */
+  readonly start: () => void;
   /** See `ServiceListener`. */
   readonly room: () => Promise<void> | undefined;
 }
@@ -56,6 +67,14 @@ interface OpenFeed<Event> {
   readonly canHold: boolean;
   /** Starts a subscription and returns a function that ends it. */
   readonly open: (place: Place, token: string, listener: FeedListener<Event>) => () => void;
+}
+
+/** The attempts to connect again, which subscriptions share. */
+interface Reconnection {
+  readonly done: Promise<void>;
+  readonly stop: AbortController;
+  /** Subscriptions that wait for it. */
+  waiting: number;
 }
 
 interface MessageEvent {
@@ -111,6 +130,18 @@ class StartPosition {
     });
     return this.#position;
   }
+
+  /** Retries until the position is found. Throws errors that a retry cannot solve, and when `signal` is aborted. */
+  async found(signal: AbortSignal): Promise<string> {
+    for (let attempt = 0; ; attempt++) {
+      try {
+        return await this.find();
+      } catch (error) {
+        if (!(error instanceof GrapevineError) || !error.retryable) throw error;
+        await pause(pauseMs(attempt, error), signal);
+      }
+    }
+  }
 }
 
 /**
@@ -123,7 +154,7 @@ export class Subscriptions {
   readonly #open = new Set<AbortController>();
   readonly #starting = new Set<StartPosition>();
   #connections: LiveConnection[] = [];
-  #reconnecting: Promise<void> | undefined;
+  #reconnecting: Reconnection | undefined;
   #reconnects = 0;
   #connectedMs = 0;
 
@@ -133,15 +164,15 @@ export class Subscriptions {
   }
 
   /**
-   * The messages of a topic from this call on, each once, across lost connections. Throws only errors that a retry cannot
+   * The messages of a topic from its start on, each once, across lost connections. Throws only errors that a retry cannot
    * solve.
    */
-  follow<Body>(topic: string, options: SubscribeOptions): AsyncGenerator<LiveMessage<Body>, void> {
+  follow<Body>(topic: string, options: SubscribeOptions): Subscription<LiveMessage<Body>> {
     return this.#follow(messages<Body>(options.newestPerKey ?? false), topic, options);
   }
 
-  /** The messages of a topic that are erased from this call on. */
-  erasures(topic: string, options: SubscribeOptions): AsyncGenerator<Erasure, void> {
+  /** The messages of a topic that are erased from its start on. */
+  erasures(topic: string, options: SubscribeOptions): Subscription<Erasure> {
     return this.#follow(erasures, topic, options);
   }
 
@@ -149,22 +180,40 @@ export class Subscriptions {
     feed: Feed<Event, Item>,
     topic: string,
     { since, signal }: SubscribeOptions,
-  ): AsyncGenerator<Item, void> {
+  ): Subscription<Item> {
     if (feed.service === undefined || this.#api.services === undefined) this.#requireSocket();
     const ended = new AbortController();
     const start = new StartPosition(since, () => this.#present(topic, ended.signal));
+    const end = (): void => ended.abort();
+    this.#open.add(ended);
     this.#starting.add(start);
-    // Errors are handled where the messages are read.
-    start.find().catch(() => undefined);
-    const items = oneByOne(this.#read(feed, topic, start, ended, signal), ended.signal);
+    ended.signal.addEventListener('abort', () => {
+      signal?.removeEventListener('abort', end);
+      this.#open.delete(ended);
+      this.#starting.delete(start);
+      // Other subscriptions show whether the connection works.
+      if (this.#open.size > 0) this.#api.connection.works(ended.signal);
+      else this.#api.connection.remove(ended.signal);
+    });
+    signal?.addEventListener('abort', end);
+    if (signal?.aborted === true) end();
+    const position = start.found(ended.signal);
+    const ready = position.then(
+      () => undefined,
+      (error: unknown) => {
+        if (!ended.signal.aborted) throw error;
+      },
+    );
+    // The loop throws the same error, so applications need not wait for this.
+    ready.catch(() => undefined);
+    const items = oneByOne(this.#read(feed, topic, position, ended), ended.signal);
     // A generator would wait for its next item before it returns.
     const finish = items.return.bind(items);
     items.return = (value) => {
-      ended.abort();
-      this.#starting.delete(start);
+      end();
       return finish(value);
     };
-    return items;
+    return Object.assign(items, { ready });
   }
 
   /**
@@ -187,56 +236,59 @@ export class Subscriptions {
   async *#read<Event extends { readonly consistencyToken: string }, Item>(
     feed: Feed<Event, Item>,
     topic: string,
-    start: StartPosition,
+    position: Promise<string>,
     ended: AbortController,
-    signal: AbortSignal | undefined,
   ): AsyncGenerator<readonly Item[], void> {
-    const end = (): void => ended.abort();
-    signal?.addEventListener('abort', end);
-    if (signal?.aborted === true) end();
-    this.#open.add(ended);
     try {
-      yield* this.#resumed(feed, topic, start, ended.signal);
+      yield* this.#resumed(feed, { topic, since: await position }, ended.signal);
     } catch (error) {
       if (!ended.signal.aborted) throw error;
     } finally {
-      signal?.removeEventListener('abort', end);
-      this.#open.delete(ended);
-      this.#starting.delete(start);
-      if (this.#open.size === 0) this.#api.report('subscriptions');
+      ended.abort();
     }
   }
 
   async *#resumed<Event extends { readonly consistencyToken: string }, Item>(
     feed: Feed<Event, Item>,
-    topic: string,
-    start: StartPosition,
+    { topic, since }: Place,
     signal: AbortSignal,
   ): AsyncGenerator<readonly Item[], void> {
-    let since: string | undefined;
     let services = this.#api.services;
+    let wasRefused = false;
     for (let attempt = 0; ; ) {
       try {
-        since ??= await start.find();
+        // Servers confirm a subscription before they ask a node, if at all. Without this read, each retry would count as the end of the outage.
+        if (wasRefused) await this.#endOf(topic, undefined, signal);
+        wasRefused = false;
         for await (const events of this.#events(feed, { topic, since }, signal, services)) {
           attempt = 0;
           since = events[events.length - 1]?.consistencyToken ?? since;
-          this.#api.coverage.advance(start, since);
+          this.#api.coverage.advance(signal, since);
           yield events.map(feed.itemOf);
         }
       } catch (error) {
         if (signal.aborted || !(error instanceof GrapevineError) || !error.retryable) throw error;
         services = error === notAccepted ? undefined : this.#api.services;
         if (error === notAccepted) continue;
-        this.#api.report('subscriptions', error);
-        if (error.code === 'CONNECTION_FAILED') await unlessAborted(this.#reconnected(), signal);
-        else await pause(pauseMs(attempt++, error), signal);
+        this.#api.connection.fails(signal, error);
+        wasRefused = error.code !== 'CONNECTION_FAILED';
+        await (wasRefused ? pause(pauseMs(attempt++, error), signal) : this.#reconnected(signal));
       }
     }
   }
 
+  /** The position after everything that this client has written and read, as far as a node has it: the rest may be lost. */
   async #present(topic: string, signal: AbortSignal): Promise<string> {
-    const variables = { topic, consistencyToken: this.#api.coverage.token };
+    try {
+      return await this.#endOf(topic, this.#api.coverage.token, signal);
+    } catch (error) {
+      if (!(error instanceof GrapevineError) || error.code !== 'NOT_YET') throw error;
+      return this.#endOf(topic, undefined, signal);
+    }
+  }
+
+  async #endOf(topic: string, consistencyToken: string | undefined, signal: AbortSignal): Promise<string> {
+    const variables = { topic, consistencyToken };
     const call = pageCall({ ...variables, last: 1 }, false);
     const { messages } = await this.#api.graphql<PageData>(present, variables, { signal, retryForMs: 0 }, call);
     return messages.consistencyToken;
@@ -256,7 +308,7 @@ export class Subscriptions {
     let characters = 0;
     let ending: { readonly error?: GrapevineError } | undefined;
     let wake = (): void => undefined;
-    const token = await this.#api.credentials.token();
+    const token = await unlessAborted(this.#api.credentials.token(), signal);
     const { open, canHold } = await this.#route(feed, services);
     if (!canHold && this.#socket === undefined) await this.#explainRefusal(place, signal);
     const isFull = (): boolean => waiting.length >= maxWaiting || characters >= maxWaitingCharacters;
@@ -273,6 +325,9 @@ export class Subscriptions {
         characters += size;
         if (isFull() && !canHold) pauseUntilRead();
         wake();
+      },
+      start: () => {
+        if (!signal.aborted) this.#api.connection.works(signal);
       },
       room: () => {
         if (!isFull()) return undefined;
@@ -330,12 +385,13 @@ export class Subscriptions {
     const { field, selection, options = '', service } = feed;
     const hasSocket = this.#connections.some(({ hasRoom }) => hasRoom);
     if (service !== undefined && services !== undefined && !hasSocket && (await services.isReady())) {
-      const open: OpenFeed<Event>['open'] = (place, token, { next, end, room }) => {
+      const open: OpenFeed<Event>['open'] = (place, token, { start, next, end, room }) => {
         let isAccepted = false;
         return services.subscribe({ ...place, ...service }, token, {
           start: () => {
             isAccepted = true;
-            this.#connected();
+            this.#connectedMs = Date.now();
+            start();
           },
           next: (response, size) => next(response as Event, size),
           end: (error) => end(isAccepted ? error : notAccepted),
@@ -346,11 +402,14 @@ export class Subscriptions {
     }
     const subscription = `subscription ($topic: String!, $since: String) {
       ${field}(topic: $topic, since: $since${options}) { ${selection} consistencyToken } }`;
-    const open: OpenFeed<Event>['open'] = (place, token, { next, end }) =>
-      this.#connection(token).subscribe(subscription, place, {
+    const open: OpenFeed<Event>['open'] = (place, token, { start, next, end }) => {
+      const connection = this.#connection(token);
+      connection.ready.then(start, () => undefined);
+      return connection.subscribe(subscription, place, {
         next: (data, size) => next((data as Readonly<Record<string, Event>>)[field] as Event, size),
         end,
       });
+    };
     return { canHold: false, open };
   }
 
@@ -364,11 +423,6 @@ export class Subscriptions {
     throw notAvailable;
   }
 
-  #connected(): void {
-    this.#connectedMs = Date.now();
-    this.#api.report('subscriptions');
-  }
-
   #connection(token: string): LiveConnection {
     this.#connections = this.#connections.filter(({ hasRoom }) => hasRoom);
     const open = this.#connections[0];
@@ -376,37 +430,48 @@ export class Subscriptions {
     const connection = new LiveConnection(this.#requireSocket(), this.#api.socketUrl, token);
     this.#connections.push(connection);
     connection.ready.then(
-      () => this.#connected(),
+      () => {
+        this.#connectedMs = Date.now();
+      },
       () => undefined,
     );
     return connection;
   }
 
-  /** Resolves when there is a connection again. All subscriptions wait for the same attempts. */
-  #reconnected(): Promise<void> {
-    this.#reconnecting ??= this.#reconnect().finally(() => {
-      this.#reconnecting = undefined;
-    });
-    return this.#reconnecting;
+  /** Resolves when there is a connection again. All subscriptions wait for the same attempts, which end with the last of them. */
+  async #reconnected(signal: AbortSignal): Promise<void> {
+    if (this.#reconnecting === undefined) {
+      const stop = new AbortController();
+      this.#reconnecting = { done: this.#reconnect(stop.signal), stop, waiting: 0 };
+    }
+    const reconnection = this.#reconnecting;
+    reconnection.waiting++;
+    try {
+      await unlessAborted(reconnection.done, signal);
+    } finally {
+      if (--reconnection.waiting === 0) {
+        reconnection.stop.abort();
+        this.#reconnecting = undefined;
+      }
+    }
   }
 
-  /** Throws what a retry cannot solve. */
-  async #reconnect(): Promise<void> {
+  /** Throws what a retry cannot solve, and when `signal` is aborted. */
+  async #reconnect(signal: AbortSignal): Promise<void> {
     if (Date.now() - this.#connectedMs > stableMs) this.#reconnects = 0;
     let last: unknown;
-    while (this.#open.size > 0) {
+    for (;;) {
       try {
         // Before any request: a page that is being left would otherwise not get into the back/forward cache.
-        await pause(pauseMs(this.#reconnects++, last));
+        await pause(pauseMs(this.#reconnects++, last), signal);
         // Browsers hide why a WebSocket was refused. This request gets the reason, and a new token if the last one has expired.
-        await this.#api.graphql('{ __typename }', {}, { retryForMs: 0 });
+        await this.#api.graphql('{ __typename }', {}, { signal, retryForMs: 0 });
         if (this.#socket === undefined || (await this.#api.services?.isReady())) {
           this.#connectedMs = Date.now();
           return;
         }
-        const connection = this.#connection(await this.#api.credentials.token());
-        await connection.ready;
-        if (this.#open.size === 0) connection.close();
+        const connection = this.#connection(await unlessAborted(this.#api.credentials.token(), signal));
+        await unlessAborted(connection.ready, signal).finally(() => signal.aborted && connection.closeIfUnused());
         return;
       } catch (error) {
         if (!(error instanceof GrapevineError) || !error.retryable) throw error;

@@ -73,6 +73,29 @@ test('values and text come back as they were published, in the next read', async
   assert.ok(Date.now() - (messages[0]?.createdAt.getTime() ?? 0) < 600_000);
 });
 
+test('with requireAcks, too few copies are an error in every way to publish', async () => {
+  const codes: (string | undefined)[] = [];
+  const ways = [
+    { fetch: undefined, publish: (one: Grapevine, options: object) => one.publish('sdk/copies', 1, options) },
+    { fetch, publish: (one: Grapevine, options: object) => one.publish('sdk/copies', 2, options) },
+    {
+      fetch,
+      publish: (one: Grapevine, options: object) => one.publishAll([{ topic: 'sdk/copies', body: 3 }], options),
+    },
+  ];
+  const attempts = ways.map(async ({ fetch, publish }) => {
+    const abort = new AbortController();
+    const onConnection = (error?: GrapevineError): void => {
+      codes.push(error?.code);
+      abort.abort();
+    };
+    using grapevine = client(undefined, undefined, { onConnection, ...(fetch && { fetch }) });
+    await assert.rejects(publish(grapevine, { acks: 4, requireAcks: true, signal: abort.signal }));
+  });
+  await Promise.all(attempts);
+  assert.deepEqual(codes, ['TOO_FEW_COPIES', 'TOO_FEW_COPIES', 'TOO_FEW_COPIES']);
+});
+
 /** How many requests to the API for services have succeeded. */
 async function serviceRequests(): Promise<number> {
   const metrics = await (await fetch(`${cluster.admin}/metrics`)).text();
