@@ -18,7 +18,7 @@ export interface Message<Body = unknown> {
 
 export interface PublishOptions {
   /**
-   * What the message is about, such as the id of an order. At most 256 characters. The newest message of a key is its state; publish empty
+   * What the message is about, such as the id of an order. At most 256 bytes of UTF-8. The newest message of a key is its state; publish empty
    * text to end it.
    */
   readonly key?: string;
