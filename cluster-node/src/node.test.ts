@@ -374,3 +374,20 @@ describe('a node', () => {
 async function untilReady(node: ClusterNode): Promise<void> {
   await until(() => node.unready() === undefined);
 }
+
+describe('jobs', () => {
+  it('cannot name another author', async () => {
+    const [{ node, publish }] = await startNodes(1);
+    const headers = { 'grapevine-job-author': 'somebody else' };
+    const { results } = await publish({ messages: [{ topic: 'jobs', body: 'pay', headers }] });
+    assert.deepEqual({ ...node.views.message(results[0].id).entry.headers }, {});
+  });
+
+  it('stay ended at every node when the message that ended them is erased', async () => {
+    const [{ node, publish }, other] = await startNodes(2);
+    const job = { topic: 'jobs', key: 'report', body: 'run', headers: { 'grapevine-cron': '* * * * *' } };
+    const { results } = await publish({ messages: [job, { ...job, body: '', headers: {} }] });
+    await node.erase('ann', [results[1].id], { acks: 1, timeoutMs: 0 });
+    await until('the other node knows it', () => other.node.views.hasEnded(results[0].id, 'jobs'));
+  });
+});

@@ -28,6 +28,7 @@ import type { Scrubber } from './damage/scrubber.ts';
 import type { ForkWatch } from './forks/fork-watch.ts';
 import { headToJson } from './forks/signed-head.ts';
 import { type CatchUpEffect, CatchUpStream, type SegmentSource } from './http/catch-up-stream.ts';
+import { namesJobAuthor, withoutFalseAuthor } from './job-author.ts';
 import { logNotice, type OwnReport, reportMembers, reportMembership } from './membership-report.ts';
 import { MessageSchemas } from './message-schemas/message-schemas.ts';
 import type { NodeService, PublishOutcome } from './node-service.ts';
@@ -36,6 +37,7 @@ import type { DataDamage } from './store/damage.ts';
 import type { CheckedSegment, LogStore } from './store/log-store.ts';
 import type { StoreHealth } from './store-health.ts';
 import type { SealedTransport } from './transport/sealed-transport.ts';
+import { endRecord } from './views/ended-repetitions.ts';
 import { erasureRecord, withCopies } from './views/requested-erasures.ts';
 import type { TopicSchemas } from './views/topic-schemas.ts';
 import type { Views } from './views/views.ts';
@@ -140,11 +142,17 @@ export class ClusterNode implements NodeService, Stoppable {
     if (reason !== undefined) throw new GrapevineError('UNAVAILABLE', reason, { retryAfterSeconds: 1 });
     this.#requireDisk();
     if (this.schemas.loading !== undefined) await this.schemas.loading;
-    return await this.#publisher.publish(author, request);
+    if (!request.messages.some(namesJobAuthor)) return await this.#publisher.publish(author, request);
+    const messages = await Promise.all(request.messages.map((message) => withoutFalseAuthor(this, message)));
+    return await this.#publisher.publish(author, { ...request, messages });
   }
 
-  erase(requester: string, ids: readonly string[], concern: WriteConcern): Promise<PublishOutcome> {
-    return this.#writeRecord(erasureRecord(requester, withCopies(this.views, ids)), concern);
+  async erase(requester: string, ids: readonly string[], concern: WriteConcern): Promise<PublishOutcome> {
+    const messages = withCopies(this.views, ids);
+    const ends = messages.flatMap(({ id }) => endRecord(this.views, requester, id) ?? []);
+    // The erasure follows them in the same log, so every node that has it has them too.
+    await Promise.all(ends.map((record) => this.#writeRecord(record, { acks: 1, timeoutMs: 0 })));
+    return this.#writeRecord(erasureRecord(requester, messages), concern);
   }
 
   /**

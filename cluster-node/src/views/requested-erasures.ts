@@ -5,6 +5,7 @@ import { hashAt, hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { EntryDraft } from '../core/writer.ts';
 import type { CheckedSegment } from '../store/log-store.ts';
 import type { LocalEntry } from '../wire/archived-record.ts';
+import { EndedRepetitions } from './ended-repetitions.ts';
 import type { Views } from './views.ts';
 
 const version = 1;
@@ -64,6 +65,7 @@ export class RequestedErasures {
   readonly #unflushed = new Set<string>();
   /** Messages whose bodies may be in the store. */
   readonly #due: DueErasure[] = [];
+  readonly endedRepetitions = new EndedRepetitions();
   /** Called when a message became due. */
   onDue: () => void = () => {};
 
@@ -109,6 +111,7 @@ export class RequestedErasures {
 
   /** Adds the messages that `entry` erases, if it is an erasure record. `isNew` is false for records from before the start. */
   add(entry: LocalEntry, isNew: boolean): void {
+    this.endedRepetitions.add(entry);
     for (const { id, topic } of erasedBy(entry)) {
       if (topic !== '' || !this.#topics.has(id)) this.#topics.set(id, topic);
       this.#unflushed.delete(id);

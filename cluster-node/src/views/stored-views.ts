@@ -6,10 +6,12 @@ import { toHex } from '@grapevine/shared/log/bytes.ts';
 import { hlcFromHex, hlcToHex } from '@grapevine/shared/log/hlc.ts';
 import { erasuresTopic, isInternalTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { ClosedLogs } from '../closed-logs/closed-logs.ts';
+import { unlessDamaged } from '../store/damage.ts';
 import type { Indexes } from '../store/indexes.ts';
 import type { Change, KeyValueReader } from '../store/key-value.ts';
 import { firstKey, lastKey, postingKey, seqKey, seqOfKey, successor, topicKey, topicOfKey } from '../store/keys.ts';
 import { segmentAt, treeOf } from '../store/stored-log.ts';
+import type { LocalEntry } from '../wire/archived-record.ts';
 import { type Segment, segmentFirstHlc } from '../wire/segment.ts';
 import { carriersOf, ownerOf, rethrow } from './duplicates.ts';
 import { locate } from './locate.ts';
@@ -28,7 +30,7 @@ import type { SegmentCache } from './segment-cache.ts';
 import type { StoredEntry } from './stored-entry.ts';
 import type { StoredHeads } from './stored-heads.ts';
 import { decodeTopicRecord, emptyTopic, topicOf } from './topic-record.ts';
-import { isNewestOfKey, walkState } from './topic-state.ts';
+import { isNewestOfKey, placesBefore, walkState } from './topic-state.ts';
 import { unreadFrom } from './unread-from.ts';
 import type { Page, PageQuery, Views } from './views.ts';
 
@@ -139,6 +141,15 @@ export class StoredViews implements Views {
       .filter(({ entry }) => entry.topic === topic)
       .map(({ entry: { origin, seq } }) => toHex(treeOf(this.#reader, origin).node(0, seq)))
       .toArray();
+  }
+
+  earlierOfKey(entry: LocalEntry, limit: number): StoredEntry[] {
+    const places = unlessDamaged(() => placesBefore(this.#reader, entry, limit)) ?? [];
+    return places.flatMap(({ origin, seq }) => unlessDamaged(() => this.entry(origin, seq)) ?? []);
+  }
+
+  hasEnded(id: string, group: string): boolean {
+    return this.#erasures.endedRepetitions.has(id, group);
   }
 
   entry(origin: string, seq: number): StoredEntry | undefined {

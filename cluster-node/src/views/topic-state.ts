@@ -123,6 +123,16 @@ export function* walkKey(reader: KeyValueReader, key: KeyOfTopic): Generator<Key
   for (const record of reader.range('meta', { ...olderOf(key), reverse: true })) yield decodePlaced(...record);
 }
 
+/** The visible messages that have the key of `entry` and come before it, newest first. */
+export function placesBefore(reader: KeyValueReader, entry: LocalEntry, limit: number): KeyedMessage[] {
+  if (entry.key === undefined) return [];
+  const key = keyOfTopic(entry.topic, entry.key);
+  const places: KeyedMessage[] = [];
+  const range = { from: olderOf(key).from, to: olderKey(key, entry), reverse: true };
+  for (const record of reader.range('meta', range)) if (places.push(decodePlaced(...record)) === limit) break;
+  return places;
+}
+
 export interface StateWalk {
   readonly forward: boolean;
   /** Exclusive. */

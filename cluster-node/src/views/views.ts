@@ -2,6 +2,7 @@ import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
 import type { TopicPosition } from '@grapevine/shared/contracts/cursor.ts';
 import type { ErasedMessage, Topic } from '@grapevine/shared/contracts/node-api.ts';
 import type { TopicAccess } from '@grapevine/shared/identity/topic-access.ts';
+import type { LocalEntry } from '../wire/archived-record.ts';
 import type { MessageFilter } from './message-filter.ts';
 import type { Clocks, ReadProgress } from './read-progress.ts';
 import type { StoredEntry } from './stored-entry.ts';
@@ -61,6 +62,10 @@ export interface Views {
    * message when a client retries. Only `id` itself if the message has no key or cannot be read. Throws `DataDamage` if a copy is damaged.
    */
   copiesOf(id: string): readonly string[];
+  /** The messages before `entry` that have its topic and key, newest first. At most `limit`; damaged ones are left out. */
+  earlierOfKey(entry: LocalEntry, limit: number): StoredEntry[];
+  /** Whether a message that is erased had replaced the repeated message `id` for this group. */
+  hasEnded(id: string, group: string): boolean;
   entry(origin: string, seq: number): StoredEntry | undefined;
   /** The message that owns this author's idempotency key: the one with the smallest `(hlc, origin, seq)`. */
   byIdempotencyKey(author: string, key: string): StoredEntry | undefined;

@@ -6,8 +6,10 @@ import {
   deadLetterTopic,
   groupHeader,
   jobAuthorHeader,
+  jobAuthorOf,
   jobKeyHeader,
   jobKeyOf,
+  redriveKey,
 } from '../contracts/queue-headers.ts';
 import type { ErrorCode } from '../errors/catalogue.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
@@ -143,12 +145,12 @@ function draftOf(group: string, { id, author, body, contentType, key, headers }:
     contentType,
     // Other groups that read the topic have processed the original.
     headers: {
-      [jobAuthorHeader]: author,
       ...Object.fromEntries(own),
+      [jobAuthorHeader]: jobAuthorOf({ author, headers }),
       [groupHeader]: group,
       ...(key === null ? {} : { [jobKeyHeader]: key }),
     },
-    idempotencyKey: `redrive-${id}`,
+    idempotencyKey: redriveKey(id),
   };
 }
 

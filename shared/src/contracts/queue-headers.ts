@@ -27,7 +27,7 @@ export const runHeader = 'grapevine-run-at';
  * messages in the state of the topic, and end a repetition.
  */
 export const jobKeyHeader = 'grapevine-job-key';
-/** Who published the original of a dead letter that somebody published once more. It proves nothing, but lets `erase --author` find the copy. */
+/** Who published the original of a dead letter that somebody published once more. Nodes remove it from all other messages. */
 export const jobAuthorHeader = 'grapevine-job-author';
 
 const priorities = new Map(Object.entries({ high: 0, normal: 1, low: 2 } as const));
@@ -68,6 +68,21 @@ export function jobKeyOf({
   readonly headers: Headers;
 }): string | undefined {
   return key ?? (headers[jobKeyHeader] || undefined);
+}
+
+/** Who wrote the text of a message. */
+export function jobAuthorOf({ author, headers }: { readonly author: string; readonly headers: Headers }): string {
+  return headers[jobAuthorHeader] ?? author;
+}
+
+/** The idempotency key with which a dead letter is published once more. */
+export function redriveKey(letterId: string): string {
+  return `redrive-${letterId}`;
+}
+
+/** The reverse of `redriveKey`; undefined for other keys. */
+export function redrivenLetterId(idempotencyKey = ''): string | undefined {
+  return /^redrive-([0-9a-f]{64})$/.exec(idempotencyKey)?.[1];
 }
 
 /** Returns when a message is repeated, if it is. */
