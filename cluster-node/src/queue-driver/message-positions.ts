@@ -164,7 +164,8 @@ export class MessagePositions implements MessageReader {
       key: jobKeyOf(entry),
       priority,
       deliverAtMs,
-      repetition,
+      repetition:
+        repetition && entry.key !== undefined ? { ...repetition, series: `${entry.topic}\0${entry.key}` } : repetition,
       // A dead letter keeps the headers of its original, and belongs to the groups that read its own topic.
       onlyGroup: headers[deadLetterHeaders.group] === undefined ? headers[groupHeader] : undefined,
       from,

@@ -20,3 +20,21 @@ test('scheduled messages that have left the memory do not stay in the schedule u
   assert.ok(schedule.postponed < 5_000, `${schedule.postponed} are left`);
   assert.equal(schedule.take({ ...now, wallMs: 1_000 }), kept);
 });
+
+for (const end of ['add', 'remove']) {
+  test(`a repeated message waits while a worker has the one that it replaces, until ${end}`, () => {
+    const schedule = new Schedule(false);
+    const now = { wallMs: 10, monotonicMs: 0 };
+    const [old, next, other] = ['a', 'a', 'b'].map((series, seq) => ({
+      position: { origin: 'a', seq, hlc: BigInt(seq), priority: 1, repetition: { series } },
+      runMs: seq,
+      retryMs: 0,
+    }));
+    for (const message of [old, next, other]) schedule.add(message, now);
+    assert.deepEqual([schedule.take(now), schedule.take(now), schedule.take(now)], [old, other, undefined]);
+    assert.deepEqual(schedule.explain(next, now), { kind: 'key', behind: { origin: 'a', seq: 0 } });
+    old.runMs = 20;
+    schedule[end](old, now);
+    assert.equal(schedule.take(now), next);
+  });
+}

@@ -2,6 +2,7 @@ import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import type { Now } from '../core/ports.ts';
 import { Heap } from './heap.ts';
 import { isEarlier, type Message } from './message.ts';
+import { Turns } from './schedule-turns.ts';
 import type { WaitingReason } from './waiting-reason.ts';
 
 /** Messages with the same key, in a group that delivers them in order. */
@@ -29,6 +30,7 @@ export class Schedule {
   /** By wall-clock time, which can be corrected while messages wait. */
   readonly #scheduled = new Heap<Timed>((a, b) => a.atMs < b.atMs);
   readonly #lines: Map<string, Line> | undefined;
+  readonly #turns = new Turns();
   #pruneAt = smallHeap;
 
   constructor(isOrdered: boolean) {
@@ -43,6 +45,7 @@ export class Schedule {
   /** Adds a message, or returns one whose attempt failed. */
   add(message: Message, now: Now): void {
     message.state = 'waiting';
+    this.#endTurn(message, now);
     const line = this.#lineOf(message);
     if (line === undefined) {
       this.#enqueue(message, now);
@@ -55,6 +58,7 @@ export class Schedule {
 
   /** Marks a message that a worker has, without having been taken from here. */
   occupy(message: Message): void {
+    this.#turns.begin(message);
     this.#lineOf(message)?.current.add(message);
   }
 
@@ -75,6 +79,8 @@ export class Schedule {
         this.#enqueue(message, now);
         continue;
       }
+      if (this.#turns.defer(message)) continue;
+      this.#turns.begin(message);
       if (line !== undefined) {
         line.waiting.pop();
         line.current.add(message);
@@ -87,6 +93,7 @@ export class Schedule {
   /** Removes a message that is settled. The next one with its key can be delivered. */
   remove(message: Message, now: Now): void {
     message.state = 'gone';
+    this.#endTurn(message, now);
     const line = this.#lineOf(message);
     const { key } = message.position;
     if (line === undefined || key === undefined) return;
@@ -98,7 +105,7 @@ export class Schedule {
   /** Returns why a waiting message is not delivered now; undefined if it could be. */
   explain(message: Message, now: Now): WaitingReason | undefined {
     const line = this.#lineOf(message);
-    const [first = line?.waiting.top] = line?.current ?? [];
+    const [first = line?.waiting.top ?? this.#turns.running(message)] = line?.current ?? [];
     if (first !== undefined && first !== message) {
       const { origin, seq } = first.position;
       return { kind: 'key', behind: { origin, seq } };
@@ -115,6 +122,10 @@ export class Schedule {
     const retryMs = this.#retries.top?.atMs ?? Number.POSITIVE_INFINITY;
     const scheduledMs = this.#scheduled.top?.atMs ?? Number.POSITIVE_INFINITY;
     return Math.min(retryMs, monotonicMs + scheduledMs - wallMs);
+  }
+
+  #endTurn(message: Message, now: Now): void {
+    for (const next of this.#turns.end(message)) if (next.state === 'waiting') this.#enqueue(next, now);
   }
 
   #wake(now: Now): void {

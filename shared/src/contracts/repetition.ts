@@ -6,6 +6,8 @@ export interface Repetition {
   readonly cron: string;
   /** A name such as `Europe/Berlin`. */
   readonly timezone: string;
+  /** The same for all messages that replace each other, whose runs must not overlap. Absent for a message without a key. */
+  readonly series?: string;
 }
 
 /**
