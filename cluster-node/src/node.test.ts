@@ -385,6 +385,7 @@ describe('jobs', () => {
 
   it('stay ended at every node when the message that ended them is erased', async () => {
     const [{ node, publish }, other] = await startNodes(2);
+    await until('the node accepts writes', () => node.unready() === undefined);
     const job = { topic: 'jobs', key: 'report', body: 'run', headers: { 'grapevine-cron': '* * * * *' } };
     const { results } = await publish({ messages: [job, { ...job, body: '', headers: {} }] });
     await node.erase('ann', [results[1].id], { acks: 1, timeoutMs: 0 });
