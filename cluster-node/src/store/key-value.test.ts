@@ -192,3 +192,23 @@ function assertEqualTo(
   }
   assert.equal(reader.get('topics', Uint8Array.of(9, 9, 9, 9, 9)), undefined);
 }
+
+test('LMDB returns long ranges completely, and keeps no reader for one that is abandoned', async () => {
+  const store = LmdbKeyValue.open(newFolder(), { readOnly: false });
+  const keys = Array.from({ length: 1_000 }, (_, i) => Uint8Array.of(i >> 8, i & 0xff));
+  await store.write(keys.map((key, i) => ({ table: 'topics', key, value: new Uint8Array(i) })));
+  const read = (reverse: boolean) =>
+    Array.from(store.range('topics', { ...everything, reverse }), ([key]) => toHex(key));
+  assert.deepEqual(read(false), keys.map(toHex));
+  assert.deepEqual(read(true), keys.map(toHex).reverse());
+  store.range('topics', everything).next();
+  // It throws if a reader is open.
+  await store.close();
+});
+
+test('a value from LMDB keeps no other memory alive', async () => {
+  const store = LmdbKeyValue.open(newFolder(), { readOnly: false });
+  await store.write([{ table: 'topics', key: Uint8Array.of(1), value: new Uint8Array(100) }]);
+  assert.equal(store.get('topics', Uint8Array.of(1))?.buffer.byteLength, 100);
+  await store.close();
+});

@@ -32,7 +32,7 @@ export interface KeyValueReader {
   get(table: Table, key: Uint8Array): Uint8Array | undefined;
   /**
    * Reads lazily. The result is only consistent within one turn of the event loop, so never keep an iterator across an
-   * `await`.
+   * `await`. An iterator holds no resource of the store, and may be abandoned.
    */
   range(table: Table, range: KeyRange): Iterable<KeyValue>;
 }

@@ -1,7 +1,7 @@
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { type Database as LmdbDatabase, open, type RootDatabase } from 'lmdb';
+import { type Database as LmdbDatabase, open, type RangeOptions, type RootDatabase } from 'lmdb';
 import { z } from 'zod';
 import { changesLength } from './changes.ts';
 import { requireRoom } from './disk-room.ts';
@@ -29,7 +29,6 @@ const binary = { encoding: 'binary', keyEncoding: 'binary' } as const;
 export class LmdbKeyValue implements Database {
   readonly #folder: string;
   readonly #options: OpenOptions;
-  readonly #copies = new Copies();
   #env: RootDatabase<Uint8Array, Uint8Array> | undefined;
   /** Empty while the environment is closed. A read from a closed environment would end the process some time later. */
   #databases: ReadonlyMap<Table, BinaryDatabase> = new Map();
@@ -53,14 +52,25 @@ export class LmdbKeyValue implements Database {
 
   get(table: Table, key: Uint8Array): Uint8Array | undefined {
     const temporary = this.#database(table).getBinaryFast(key);
-    return temporary === undefined ? undefined : this.#copies.copy(temporary);
+    return temporary === undefined ? undefined : copyOf(temporary);
   }
 
+  /**
+   * Reads in chunks, and closes LMDB's cursor before it yields. An open cursor holds a snapshot, whose pages are neither
+   * reused nor wiped, so a caller that abandons the iterator must not be able to leave one behind.
+   */
   *range(table: Table, { from, to, reverse = false }: KeyRange): Generator<KeyValue> {
-    const bounds = reverse
+    let bounds: RangeOptions = reverse
       ? { start: to, exclusiveStart: true, end: from, inclusiveEnd: true, reverse }
       : { start: from, end: to };
-    for (const { key, value } of this.#database(table).getRange(bounds)) yield [key, value];
+    // Many callers need only the first pair.
+    for (let limit = 1; ; limit = Math.min(4 * limit, maxChunkPairs)) {
+      const { pairs, continueAfter, failure } = readChunk(this.#database(table), bounds, limit);
+      yield* pairs;
+      if (failure !== undefined) throw failure;
+      if (continueAfter === undefined) return;
+      bounds = { ...bounds, start: continueAfter, exclusiveStart: true };
+    }
   }
 
   write(changes: Iterable<Change>): Promise<void> {
@@ -95,7 +105,7 @@ export class LmdbKeyValue implements Database {
       pages: () => countPages(this.#databases.values(), statSync(dataFile(this.#folder)).size),
       keys: (table: Table, { from, to, reverse = false }: KeyRange, limit: number) => {
         const bounds = reverse ? { start: to, end: from, reverse } : { start: from, end: to };
-        return this.#database(table).getKeys({ ...bounds, limit });
+        return [...this.#database(table).getKeys({ ...bounds, limit })];
       },
       requireRoom: (bytes: number) => requireRoom(this.#folder, bytes),
       write: (changes: readonly Change[]) => this.write(changes),
@@ -103,11 +113,16 @@ export class LmdbKeyValue implements Database {
     return wipePages(file, places, inTurn, stop);
   }
 
+  /** Throws after closing if a reader was still open, which is a defect of this class. */
   async close(): Promise<void> {
     const env = this.#env;
+    if (env === undefined) return;
     this.#env = undefined;
     this.#databases = new Map();
-    await env?.close();
+    // The list includes other processes, and one that only reads may run beside the one that writes.
+    const readers = this.#options.readOnly ? 0 : countOpenReaders(env);
+    await env.close();
+    if (readers > 0) throw new Error(`Expected no open reader of the database at its end, found ${readers}.`);
   }
 
   #open(): void {
@@ -136,7 +151,7 @@ export class LmdbKeyValue implements Database {
 
   #requireFile(): void {
     if (identityOf(this.#folder) === this.#identity) return;
-    throw new GrapevineError('DISK_FAILED', `${dataFile(this.#folder)} was removed or replaced while it was in use.`);
+    throw new GrapevineError('DISK_FAILED', 'The file data.mdb was removed or replaced while it was in use.');
   }
 
   #database(table: Table): BinaryDatabase {
@@ -146,33 +161,44 @@ export class LmdbKeyValue implements Database {
   }
 }
 
-/** One page of LMDB. Larger values get their own memory, because they may be kept for long. */
-const sharedBytes = 4096;
-const poolBytes = 64 * sharedBytes;
+/** Limits of what a range reads ahead. Larger chunks would save few seeks, and waste more if the caller stops early. */
+const maxChunkPairs = 256;
+const maxChunkBytes = 64 * 1024;
 
-/**
- * Copies values, which LMDB only lends until the next read. Small copies share a buffer, because creating one for each costs
- * more than reading.
- */
-class Copies {
-  #pool = new Uint8Array(0);
-  #used = 0;
+interface Chunk {
+  readonly pairs: readonly KeyValue[];
+  /** The last key, if more may follow. */
+  readonly continueAfter?: Uint8Array;
+  /** Why the pair after these cannot be read. The pairs before a damaged page are still valid. */
+  readonly failure?: unknown;
+}
 
-  copy(bytes: Buffer): Uint8Array {
-    const { length } = bytes;
-    if (length > sharedBytes) {
-      const own = Buffer.allocUnsafeSlow(length);
-      bytes.copy(own, 0, 0, length);
-      return own;
+function readChunk(database: BinaryDatabase, bounds: RangeOptions, limit: number): Chunk {
+  const pairs: KeyValue[] = [];
+  let bytes = 0;
+  try {
+    for (const { key, value } of database.getRange(bounds)) {
+      pairs.push([key, value]);
+      bytes += value.length;
+      if (pairs.length === limit || bytes >= maxChunkBytes) return { pairs, continueAfter: key };
     }
-    if (this.#used + length > this.#pool.length) {
-      this.#pool = new Uint8Array(poolBytes);
-      this.#used = 0;
-    }
-    bytes.copy(this.#pool, this.#used, 0, length);
-    this.#used += length;
-    return this.#pool.subarray(this.#used - length, this.#used);
+    return { pairs };
+  } catch (failure) {
+    return { pairs, failure };
   }
+}
+
+/** Copies a value, which LMDB only lends until the next read. Copies share no buffer: one that is cached would keep all of it alive. */
+function copyOf(lent: Buffer): Uint8Array {
+  const copy = new Uint8Array(lent.length);
+  lent.copy(copy, 0, 0, lent.length);
+  return copy;
+}
+
+/** Counts the snapshots that cursors hold. LMDB lists a reader as `PID THREAD TRANSACTION`, an idle one with `-`. */
+function countOpenReaders(env: RootDatabase<Uint8Array, Uint8Array>): number {
+  env.resetReadTxn();
+  return env.readerList().match(/^ *\d+ +\w+ +\d+$/gm)?.length ?? 0;
 }
 
 function openEnvironment(folder: string, options: OpenOptions): RootDatabase<Uint8Array, Uint8Array> {
