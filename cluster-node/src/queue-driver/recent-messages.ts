@@ -4,19 +4,15 @@ import { hashAt } from '@grapevine/shared/merkle/tree-hash.ts';
 import { PlaceMap } from '../queues/place-map.ts';
 import type { Place } from '../queues/records.ts';
 import type { CheckedSegment } from '../store/log-store.ts';
+import { decodedBytes } from '../views/decoded-bytes.ts';
 import { type CompleteEntry, isComplete } from '../views/stored-entry.ts';
 
 /** Messages of one group. Workers that are this far behind gain little from memory. */
 const maxMessages = 1_024;
-/** Bytes of the buffers that contain bodies, for all groups together: some hundred buffers of the usual size. */
+/** Memory of the messages and of the buffers that contain their bodies, for all groups together: some hundred buffers of the usual size. */
 const maxBytes = 16 * 1024 * 1024;
 /** Groups, about 1 KB each. */
 const maxGroups = 1_000;
-
-interface RecentMessage extends CompleteEntry {
-  /** Size of the buffer that contains its body, which stays in memory as a whole; 0 if the message before has the same one. */
-  readonly bytes: number;
-}
 
 /** What was committed for one group since the last read. */
 interface GroupMessages {
@@ -25,9 +21,9 @@ interface GroupMessages {
   reached: Vector;
   /** For each log, the entry after the last message of these topics, as far as it is known. */
   readonly next: Map<string, number>;
-  unread: RecentMessage[];
+  unread: CompleteEntry[];
   /** All that were not delivered yet, read or not. */
-  readonly kept: PlaceMap<RecentMessage>;
+  readonly kept: PlaceMap<CompleteEntry>;
 }
 
 /**
@@ -42,6 +38,8 @@ export class RecentMessages {
   /** The sizes of the logs that have grown since the start. */
   readonly #grown = new Map<string, number>();
   readonly #isErased: (id: string) => boolean;
+  /** How many kept messages have their body in each buffer. It stays in memory as a whole until the last one is released. */
+  readonly #buffers = new Map<ArrayBufferLike, number>();
   #bytes = 0;
 
   /** `isErased`: whether the erasure of a message was requested. */
@@ -62,7 +60,7 @@ export class RecentMessages {
   follow(topics: readonly string[], reached: Vector, next: Map<string, number>): void {
     this.#forget(topics);
     if (this.#groups.size >= maxGroups) this.#clear();
-    const group = { topics, reached, next, unread: [], kept: new PlaceMap<RecentMessage>() };
+    const group = { topics, reached, next, unread: [], kept: new PlaceMap<CompleteEntry>() };
     this.#groups.set(topics, group);
     for (const topic of topics) {
       const readers = this.#byTopic.get(topic) ?? new Set();
@@ -94,7 +92,7 @@ export class RecentMessages {
     const message = group?.kept.get(place);
     if (group === undefined || message === undefined) return undefined;
     group.kept.delete(place);
-    this.#bytes -= message.bytes;
+    this.#release(message);
     return this.#isErased(message.id) ? undefined : message;
   }
 
@@ -112,20 +110,29 @@ export class RecentMessages {
     }
   }
 
-  #keep(group: GroupMessages, { id, entry }: CompleteEntry): void {
+  #keep(group: GroupMessages, message: CompleteEntry): void {
+    const { entry } = message;
     const { buffer } = entry.body;
-    const isShared = group.unread.at(-1)?.entry.body.buffer === buffer;
-    const message = { id, entry, bytes: isShared ? 0 : buffer.byteLength };
     group.unread.push(message);
     group.kept.set(entry, message);
-    this.#bytes += message.bytes;
+    const users = this.#buffers.get(buffer) ?? 0;
+    this.#buffers.set(buffer, users + 1);
+    this.#bytes += decodedBytes(entry) + (users === 0 ? buffer.byteLength : 0);
+  }
+
+  #release({ entry }: CompleteEntry): void {
+    const { buffer } = entry.body;
+    const users = (this.#buffers.get(buffer) ?? 1) - 1;
+    if (users === 0) this.#buffers.delete(buffer);
+    else this.#buffers.set(buffer, users);
+    this.#bytes -= decodedBytes(entry) + (users === 0 ? buffer.byteLength : 0);
   }
 
   #forget(topics: readonly string[]): void {
     const group = this.#groups.get(topics);
     if (group === undefined) return;
     this.#groups.delete(topics);
-    for (const { bytes } of group.kept.values()) this.#bytes -= bytes;
+    for (const message of group.kept.values()) this.#release(message);
     for (const topic of topics) {
       const readers = this.#byTopic.get(topic);
       readers?.delete(group);
@@ -136,6 +143,7 @@ export class RecentMessages {
   #clear(): void {
     this.#groups.clear();
     this.#byTopic.clear();
+    this.#buffers.clear();
     this.#bytes = 0;
   }
 }

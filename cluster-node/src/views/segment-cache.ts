@@ -1,21 +1,25 @@
 import { equalBytes, toHex } from '@grapevine/shared/log/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
-import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
-import type { NodeReader } from '@grapevine/shared/merkle/tree-reader.ts';
+import { hashAt, hashLength, type TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import { damaged } from '../store/damage.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import { seqOfKey } from '../store/keys.ts';
 import { entryIn, segmentAt, segmentFrom, treeOf } from '../store/stored-log.ts';
 import { leafOf, type Segment } from '../wire/segment.ts';
+import { decodedBytes } from './decoded-bytes.ts';
 import type { StoredEntry } from './stored-entry.ts';
 
 /** Maximum size of the cache in bytes. It is meant for the pages being read, not for a share of the data. */
 const maxCachedBytes = 8 * 1024 * 1024;
+/** Approximate memory of the objects that describe a segment, and each of its records. */
+const overheadBytes = { segment: 2_000, record: 200 };
 
 interface CachedSegment {
   readonly segment: Segment;
-  /** Reads each tile of the tree once for all entries. Undefined again after a failure, because the tile may be repaired. */
-  tree: NodeReader | undefined;
+  /** The memory that it keeps alive. Grows as entries are decoded. */
+  bytes: number;
+  /** The leaves of the tree for its entries, concatenated. Undefined again after a failure, because the tree may be repaired. */
+  leaves: Uint8Array | undefined;
   /** Decoded entries by position in the segment, filled on first use; null for erased ones. */
   readonly entries: (StoredEntry | null | undefined)[];
 }
@@ -48,6 +52,7 @@ export class SegmentCache {
     const entry = entryIn(cached.segment, seq);
     const stored = entry === undefined ? null : { id: this.#idOf(cached, seq), entry };
     cached.entries[seq - firstSeq] = stored;
+    if (entry !== undefined) this.#charge(cached, decodedBytes(entry));
     return stored ?? undefined;
   }
 
@@ -79,45 +84,64 @@ export class SegmentCache {
     if (cached === undefined) return;
     if (this.#latest === cached) this.#latest = undefined;
     this.#segments.delete(name);
-    this.#bytes -= cached.segment.bytes.length;
+    this.#bytes -= cached.bytes;
   }
 
   #idOf(cached: CachedSegment, seq: number): string {
     const { origin, firstSeq, records } = cached.segment;
-    const tree = cached.tree ?? treeOf(this.#reader, origin);
-    cached.tree = undefined;
+    const leaves = cached.leaves ?? this.#readLeaves(cached.segment);
+    cached.leaves = undefined;
     const record = records[seq - firstSeq];
-    const kept = tree.node(0, seq);
+    const kept = hashAt(leaves, seq - firstSeq);
     if (record === undefined || !equalBytes(leafOf(this.#hash, record), kept)) {
       throw damaged(`Entry ${origin}/${seq}: expected the id ${toHex(kept)}, found other bytes.`, { origin, seq });
     }
-    cached.tree = tree;
+    cached.leaves = leaves;
     return toHex(kept);
+  }
+
+  /** Copies them, because the tile that contains them is much larger than a short segment. */
+  #readLeaves({ origin, firstSeq, records }: Segment): Uint8Array {
+    const tree = treeOf(this.#reader, origin);
+    const leaves = new Uint8Array(records.length * hashLength);
+    for (let i = 0; i < records.length; i++) leaves.set(tree.node(0, firstSeq + i), i * hashLength);
+    return leaves;
   }
 
   #cached(origin: string, firstSeq: number): CachedSegment {
     const latest = this.#latest;
     if (latest?.segment.firstSeq === firstSeq && latest.segment.origin === origin) return latest;
     const key = nameOf(origin, firstSeq);
-    let cached = this.#segments.get(key);
-    if (cached === undefined) {
-      cached = { segment: segmentFrom(this.#reader, origin, firstSeq), tree: undefined, entries: [] };
-      this.#bytes += cached.segment.bytes.length;
-    }
+    const known = this.#segments.get(key);
+    const cached = known ?? {
+      segment: segmentFrom(this.#reader, origin, firstSeq),
+      bytes: 0,
+      leaves: undefined,
+      entries: [],
+    };
     this.#segments.delete(key);
     this.#segments.set(key, cached);
-    this.#evict();
     this.#latest = cached;
+    if (known === undefined) this.#charge(cached, segmentBytes(cached.segment));
     return cached;
   }
 
-  #evict(): void {
-    for (const [key, { segment }] of this.#segments) {
-      if (this.#bytes <= maxCachedBytes || this.#segments.size === 1) return;
+  /** Counts more memory for the most recently used segment, and evicts others to make room. */
+  #charge(latest: CachedSegment, bytes: number): void {
+    latest.bytes += bytes;
+    this.#bytes += bytes;
+    if (this.#bytes <= maxCachedBytes) return;
+    for (const [key, oldest] of this.#segments) {
+      if (this.#bytes <= maxCachedBytes || oldest === latest) return;
       this.#segments.delete(key);
-      this.#bytes -= segment.bytes.length;
+      this.#bytes -= oldest.bytes;
     }
   }
+}
+
+/** A segment may be a view of a larger buffer, which stays in memory as a whole. */
+function segmentBytes({ bytes, records }: Segment): number {
+  return bytes.buffer.byteLength + overheadBytes.segment + records.length * (overheadBytes.record + hashLength);
 }
 
 function nameOf(origin: string, firstSeq: number): string {
