@@ -25,7 +25,7 @@ export async function requireRoom(folder: string, bytes: number): Promise<void> 
   const [has, needs] = [free, needed].map((size) => `${(size / 1024 ** 2).toFixed(1)} MiB`);
   throw new GrapevineError(
     'DISK_FULL',
-    `The store accepts no writes until there is free space: ${folder} has ${has}, needs ${needs}.`,
+    `The store accepts no writes until there is free space: its disk has ${has}, needs ${needs}.`,
     {
       retryAfterSeconds: 1,
     },

@@ -6,10 +6,10 @@ const fullCodes = new Set(['ENOSPC', 'EDQUOT', 'EFBIG']);
 const fullNumbers = new Set([28, 122, 27]);
 const fullWords = /no space left|quota exceeded|file too large/i;
 
-/** Converts a failed write to the store into an error for its caller, with what to do about it. */
+/** Converts a failed write to the store into an error for its caller, with what to do about it. Clients see its message, so only its cause has paths. */
 export function diskTrouble(cause: unknown): GrapevineError {
   if (cause instanceof GrapevineError) return cause;
-  const reason = cause instanceof Error ? cause.message : String(cause);
+  const reason = reasonWithoutPaths(cause);
   return isFull(cause, reason)
     ? new GrapevineError(
         'DISK_FULL',
@@ -30,6 +30,12 @@ export function unusable(what: string, cause: unknown): GrapevineError {
 /** Whether the error comes from a system call, and not from a defect in this program. */
 export function isSystemError(error: unknown): boolean {
   return error instanceof Error && 'syscall' in error;
+}
+
+/** Node ends the message of a system error with the paths of the call: `EIO: i/o error, rename 'FROM' -> 'TO'`. */
+function reasonWithoutPaths(cause: unknown): string {
+  if (!(cause instanceof Error)) return String(cause);
+  return 'path' in cause ? cause.message.replace(/ '.*/s, '') : cause.message;
 }
 
 function isFull(cause: unknown, reason: string): boolean {

@@ -117,7 +117,8 @@ export class JournalWriter {
   /** Throws if a file of the journal was moved or replaced, because the next start would not find what is written to it. */
   async requireFiles(): Promise<void> {
     for (const { path, identity } of [this.#active, this.#other]) {
-      if (identityOf(await stat(path)) !== identity) throw new Error(`${path} was replaced while it was in use.`);
+      if (identityOf(await stat(path)) !== identity)
+        throw new Error(`${basename(path)} was replaced while it was in use.`);
     }
   }
 
