@@ -1,4 +1,4 @@
-import { closeSync, fsyncSync, openSync, renameSync, writeSync } from 'node:fs';
+import { closeSync, existsSync, fsyncSync, openSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Clock } from '@grapevine/shared/clock.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
@@ -21,8 +21,7 @@ export function claimBootEpoch(dataDir: string, clock: Clock): number {
   const path = join(dataDir, fileName);
   const epoch = Math.max(clock.wallMs(), readLast(path) + 1);
   try {
-    writeDurably(path, `${epoch}\n`);
-    syncFolder(dataDir);
+    writeEpoch(dataDir, epoch);
   } catch (error) {
     throw unusable(`write ${path}`, error);
   }
@@ -31,10 +30,7 @@ export function claimBootEpoch(dataDir: string, clock: Clock): number {
 
 /** Makes sure that the epoch of every later start is greater than `epoch`. */
 export function raiseBootEpoch(dataDir: string, epoch: number): void {
-  const path = join(dataDir, fileName);
-  if (epoch <= readLast(path)) return;
-  writeDurably(path, `${epoch}\n`);
-  syncFolder(dataDir);
+  if (epoch > readLast(join(dataDir, fileName))) writeEpoch(dataDir, epoch);
 }
 
 function readLast(path: string): number {
@@ -45,17 +41,20 @@ function readLast(path: string): number {
   throw new GrapevineError('DATA_DAMAGED', `Expected ${path} to contain one line with milliseconds below 2^48.`);
 }
 
-/** Replaces the file. After a crash, either the old or the new content is there. */
-function writeDurably(path: string, text: string): void {
-  const temporary = `${path}.new`;
-  const file = openSync(temporary, 'w', 0o600);
-  try {
-    writeSync(file, text);
-    fsyncSync(file);
-  } finally {
-    closeSync(file);
+/**
+ * After a crash, either the old or the new epoch is there. An existing file is overwritten in place, which works on a full
+ * disk: epochs never get shorter, and a disk writes one sector atomically.
+ */
+function writeEpoch(dataDir: string, epoch: number): void {
+  const path = join(dataDir, fileName);
+  const text = `${epoch}\n`;
+  if (existsSync(path)) {
+    writeFileSync(path, text, { flag: 'r+', flush: true });
+    return;
   }
-  renameSync(temporary, path);
+  writeFileSync(`${path}.new`, text, { mode: 0o600, flush: true });
+  renameSync(`${path}.new`, path);
+  syncFolder(dataDir);
 }
 
 /** Flushes the folder, so that a crash cannot undo the renaming. */

@@ -158,6 +158,30 @@ describe('a database behind a journal', () => {
     await store.close();
   });
 
+  for (const next of ['recovers', 'is closed', 'crashes']) {
+    test(`opens on a full disk with all acknowledged writes, and keeps them if it then ${next}`, async () => {
+      const folder = newFolder();
+      const first = new MemoryKeyValue();
+      const crashed = await open(first, folder);
+      first.hold();
+      await crashed.write([put(1, 1)]);
+      const database = first.crash();
+      database.hold();
+      const { observer, recovered } = watch();
+      const opening = open(database, folder, observer);
+      database.fail(new Error('no space left on device'));
+      let store = await opening;
+      assert.deepEqual(contentOf(store), ['01=01']);
+      await assert.rejects(store.write([put(2, 2)]), { code: 'DISK_FULL' });
+      if (next === 'crashes') store = await open(database.crash(), folder);
+      else database.release();
+      if (next === 'recovers') await recovered;
+      if (next === 'is closed') store = await store.close().then(() => open(database, folder));
+      await store.write([put(3, 3)]);
+      assert.deepEqual(contentOf(store), ['01=01', '03=03']);
+    });
+  }
+
   test('rejects writes after the database fails, and recovers once it works again', async () => {
     const folder = newFolder();
     const database = new MemoryKeyValue();

@@ -92,7 +92,8 @@ export class JournaledKeyValue implements KeyValueStore {
 
   /**
    * Opens the store and applies the records of the journal in `folder` to the database. Creates the journal for an empty
-   * database. Throws `DATA_DAMAGED` if the database and the journal do not match.
+   * database. Throws `DATA_DAMAGED` if the database and the journal do not match. If an existing database cannot be written,
+   * the store starts as after a failed write: reads include the journal, and writes are rejected until it has recovered.
    */
   static async open(
     database: Database,
@@ -108,7 +109,17 @@ export class JournaledKeyValue implements KeyValueStore {
     for (const { payload } of records) for (const change of decodeRecord(payload)) batch.add(change);
     if (before.salt === undefined && !hasJournal(folder, before.id)) await createJournal(folder, before.id);
     const position = withNewSalt({ ...before, applied: before.applied + records.length });
-    await database.write([...batch.changes(), ...positionChanges(position), ...outdated]);
+    try {
+      await database.write([...batch.changes(), ...positionChanges(position), ...outdated]);
+    } catch (error) {
+      // New and outdated databases cannot be read before more has been written.
+      if (found === undefined || outdated.length > 0) throw error;
+      const store = new JournaledKeyValue(database, folder, position, observer);
+      store.#position = { ...position, applied: before.applied };
+      store.#waiting = batch;
+      store.#fail(error);
+      return store;
+    }
     return new JournaledKeyValue(database, folder, position, observer);
   }
 
