@@ -1,12 +1,14 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import { maxAheadMs, packHlc } from '@grapevine/shared/log/hlc.ts';
 import { recordingLog } from '../../test/fixtures/recording-log.ts';
-import { openOwnOrigin } from './own-origin.ts';
+import { rebuildFolder } from './fsck/rebuild-folder.ts';
+import { openNodeStore } from './node-store.ts';
+import { openOwnOrigin, retireCopiedOrigin } from './own-origin.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'grapevine-origin-'));
 after(() => rmSync(root, { recursive: true }));
@@ -43,4 +45,21 @@ test('a log that ends later is abandoned with a log line, a limited number of ti
   const { isNew, keepsOrigin, lines } = open(folder, lastMs);
   assert.deepEqual([isNew, keepsOrigin], [false, true]);
   assert.match(lines.join(), /messages are dated in the future/);
+});
+
+test('a copy of a data folder gets a new origin once, and the original keeps its own, also after a rebuild', async () => {
+  const [original, copy] = [join(root, 'original'), join(root, 'copy')];
+  const start = (dataDir: string): string => {
+    const logger = recordingLog().log;
+    retireCopiedOrigin(dataDir, logger);
+    return openOwnOrigin(dataDir, { heads: [], wallMs, logger }).signer.origin;
+  };
+  await (await openNodeStore(original)).close();
+  const origin = start(original);
+  cpSync(original, copy, { recursive: true });
+  for (const folder of [original, copy]) await rebuildFolder(folder, () => undefined);
+  assert.equal(start(original), origin);
+  const next = start(copy);
+  assert.notEqual(next, origin);
+  assert.equal(start(copy), next);
 });

@@ -1,7 +1,9 @@
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { HeadSigner, SignedHead } from '@grapevine/shared/log/head.ts';
 import { hlcMs, isFarAhead } from '@grapevine/shared/log/hlc.ts';
 import type { Logger } from 'pino';
 import { signerFromKey } from './crypto/ed25519.ts';
+import { databaseIdentity, isCopy, readOriginDatabase, recordOriginDatabase } from './data-folder/database-identity.ts';
 import { countRetiredKeys, readOrCreateOriginKey, retireOriginKey } from './data-folder/origin-key.ts';
 
 /**
@@ -45,6 +47,27 @@ export function openOwnOrigin(
     signer: signerFromKey(readOrCreateOriginKey(dataDir)),
     keepsOrigin: countRetiredKeys(dataDir) >= maxAbandonedOrigins,
   };
+}
+
+/**
+ * Retires the origin of a data folder that was copied, such as a restored backup. The original may have written more, and
+ * the peers that have those entries may be down, so continuing its log could fork it (R4). Call it before
+ * `openOwnOrigin`. Throws `DATA_DIR_UNUSABLE`, `DATA_DAMAGED` or `DISK_FULL`.
+ */
+export function retireCopiedOrigin(dataDir: string, logger: Logger): void {
+  const [recorded, identity] = [readOriginDatabase(dataDir), databaseIdentity(dataDir)];
+  if (recorded === identity) return;
+  if (isCopy(recorded, identity)) {
+    const { origin } = signerFromKey(readOrCreateOriginKey(dataDir));
+    retireOriginKey(dataDir, origin);
+    logger.warn({ origin }, 'the database is a copy; continuing with a new origin');
+  }
+  try {
+    recordOriginDatabase(dataDir, identity);
+  } catch (error) {
+    // Serving reads matters more than the record, which the next start writes.
+    if (!(error instanceof GrapevineError) || error.code !== 'DISK_FULL') throw error;
+  }
 }
 
 /** Describes why a running node needs a new origin: its log ends at `lastMs`, far ahead of the clock. */

@@ -44,7 +44,7 @@ import { httpUrl } from './membership-report.ts';
 import { ClusterNode } from './node.ts';
 import { observeNode } from './node-metrics.ts';
 import { openNodeStore } from './node-store.ts';
-import { clockSetBack, openOwnOrigin } from './own-origin.ts';
+import { clockSetBack, openOwnOrigin, retireCopiedOrigin } from './own-origin.ts';
 import { type OpenQueues, openQueues } from './queue-driver/open-queues.ts';
 import { observeQueues } from './queue-driver/queue-metrics.ts';
 import { openRegistry } from './registry/open-registry.ts';
@@ -60,6 +60,7 @@ import { SealedTransport } from './transport/sealed-transport.ts';
 import { type SealingOptions, sealWithKeys } from './transport/sealing-keys.ts';
 import { openUdpTransport } from './transport/udp-transport.ts';
 import { usualDatagramBytes } from './transport/usual-datagram-bytes.ts';
+import { waitForRoom } from './wait-for-room.ts';
 import type { DatagramOpener, DatagramSealer } from './wire/datagram.ts';
 import { PlainOpener, PlainSealer } from './wire/plain.ts';
 import { spokenVersions } from './wire/version.ts';
@@ -89,13 +90,12 @@ export async function startNodeService(config: Config, logger: Logger): Promise<
   opened.defer(() => store.close());
   claimFolder(settings.dataDir, settings.name);
   if (store.recovered.length > 0) logger.error({ origins: store.recovered }, 'rebuilt damaged trees or heads');
-  await signLastCommit(store.log, settings.dataDir, logger);
-  const { signer, keepsOrigin } = openOwnOrigin(settings.dataDir, {
-    heads: store.log.heads(),
-    wallMs: systemClock.wallMs(),
-    logger,
-  });
-  const bootEpoch = claimBootEpoch(settings.dataDir, systemClock);
+  const { signer, keepsOrigin, bootEpoch } = await waitForRoom(async () => {
+    await signLastCommit(store.log, settings.dataDir, logger);
+    retireCopiedOrigin(settings.dataDir, logger);
+    const origin = openOwnOrigin(settings.dataDir, { heads: store.log.heads(), wallMs: systemClock.wallMs(), logger });
+    return { ...origin, bootEpoch: claimBootEpoch(settings.dataDir, systemClock) };
+  }, logger);
   const { host, udpPort: port } = settings;
   const advertised = advertisedHost(settings, networkInterfaces());
   if (isWildcard(host))

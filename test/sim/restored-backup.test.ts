@@ -61,6 +61,23 @@ describe('a node that is restored from a backup', () => {
     });
   }
 
+  it('does not fork its log if it starts from a copy while the others are down', async () => {
+    const { world, first } = await clusterWithBackup(3);
+    const restore = first.copyFolder();
+    publish(first, 5);
+    await stepUntil(world, () => ownSize(first) === 15 && world.checker.rootsAgree());
+    for (const node of world.nodes) node.crash(false);
+    restore();
+    world.checker.diskFailed(first);
+    first.start();
+    await stepUntil(world, () => first.running);
+    publish(first, 1);
+    await stepUntil(world, () => ownSize(first) === 1);
+    for (const node of world.nodes) node.start();
+    await stepUntil(world, () => world.checker.rootsAgree());
+    checkDisks(world);
+  });
+
   it('writes after a timeout if it cannot reach any other node', async () => {
     const { world, first } = await startWorld(2, 1);
     publish(first, 1);

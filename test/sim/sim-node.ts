@@ -1,5 +1,6 @@
 import type { ReplicaEffect } from '@grapevine/cluster-node/core/events.ts';
 import type { Replica } from '@grapevine/cluster-node/core/replica.ts';
+import { isCopy } from '@grapevine/cluster-node/data-folder/database-identity.ts';
 import type { NodeMessage } from '@grapevine/cluster-node/wire/messages.ts';
 import type { HeadSigner } from '@grapevine/shared/log/head.ts';
 import type { Random } from '@grapevine/shared/random.ts';
@@ -53,6 +54,9 @@ export class SimNode {
   alter: ((message: NodeMessage) => NodeMessage) | undefined;
   #signer: HeadSigner;
   #bootEpoch = 0;
+  /** The identity of the database file, and the one that the data folder has recorded for its origin. */
+  #database = 'original';
+  #originDatabase: string | undefined;
   #starts = 0;
   #startsAgain = false;
   readonly #world: Environment;
@@ -71,7 +75,7 @@ export class SimNode {
     this.disk = makeDisk(this.timing);
   }
 
-  /** Changes when the data folder is lost, and when the clock is set back far. */
+  /** Changes when the data folder is lost or copied, and when the clock is set back far. */
   get signer(): HeadSigner {
     return this.#signer;
   }
@@ -151,6 +155,17 @@ export class SimNode {
     this.#bootEpoch = 0;
   }
 
+  /** Copies the data folder; calling the result puts the copy in its place, only while no process runs. */
+  copyFolder(): () => void {
+    const restore = this.disk.backUp();
+    const [signer, bootEpoch, originDatabase] = [this.#signer, this.#bootEpoch, this.#originDatabase];
+    return () => {
+      restore();
+      [this.#signer, this.#bootEpoch, this.#originDatabase] = [signer, bootEpoch, originDatabase];
+      this.#database = `copy of ${this.#database}`;
+    };
+  }
+
   /** As in the node's service: the process ends, and the next one has a new origin on the same disk. */
   moveToNewOrigin(): void {
     const leaving = this.process;
@@ -173,6 +188,10 @@ export class SimNode {
   }
 
   #run(): void {
+    // As `retireCopiedOrigin` does.
+    if (isCopy(this.#originDatabase, this.#database))
+      this.#signer = this.#world.signatures.signer(this.#random.bytes(32));
+    this.#originDatabase = this.#database;
     // As `claimBootEpoch` does.
     this.#bootEpoch = Math.max(this.clock.wallMs(), this.#bootEpoch + 1);
     this.process = new SimProcess(this, this.#world, this.#random);

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { systemClock } from '@grapevine/shared/clock.ts';
 import { nodeHeadVerifier } from '../crypto/ed25519.ts';
 import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
+import { databaseIdentity, readOriginDatabase, recordOriginDatabase } from '../data-folder/database-identity.ts';
 import { lockFolder } from '../data-folder/folder-lock.ts';
 import { databaseFolder } from '../node-store.ts';
 import { renameDurably } from '../store/durable-file.ts';
@@ -26,7 +27,10 @@ export async function rebuildFolder(dataDir: string, onProgress: RebuildOptions[
     mkdirSync(unfinished, { mode: 0o700 });
     try {
       await fill(unfinished, dataDir, onProgress);
+      const isOriginal = readOriginDatabase(dataDir) === databaseIdentity(dataDir);
       await renameDurably(dataFile(unfinished), dataFile(databaseFolder(dataDir)));
+      // The new file has the same logs, so the node keeps its origin.
+      if (isOriginal) recordOriginDatabase(dataDir, databaseIdentity(dataDir));
     } finally {
       rmSync(unfinished, { recursive: true, force: true });
     }

@@ -1,6 +1,7 @@
 /** Tests the console in a real browser with one real cluster and its failures. The tests depend on each other. */
+
 import assert from 'node:assert/strict';
-import { cp, rename, rm } from 'node:fs/promises';
+import { rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import process from 'node:process';
 import { after, before, test } from 'node:test';
@@ -11,6 +12,7 @@ import { release } from '@grapevine/shared/release.ts';
 import type { Browser } from 'playwright-core';
 import { freeBasePort } from '../../fixtures/free-base-port.ts';
 import { pauseProcess } from '../../fixtures/pause-process.ts';
+import { snapshotFolder } from '../../fixtures/snapshot-folder.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
 import { WebClient } from '../clients.ts';
@@ -273,7 +275,7 @@ test('a hanging node is named, and the verdict is green again when it recovers',
     assert.ok(content <= width, `the matrix of three nodes has ${content} px in ${width} px`);
     await screen.page.setViewportSize({ width: 1_360, height: 900 });
     // Nothing is written now: this is what a crash would leave, and the backup that a fork is made of below.
-    await cp(join(dataDir, 'node-1'), join(dataDir, 'backup'), { recursive: true });
+    await snapshotFolder(join(dataDir, 'node-1'), join(dataDir, 'backup'));
     const web = new WebClient(cluster.gateway, cluster.tokens.web);
     await web.publish({ topic: 'console', body: 'while one was away', idempotencyKey: 'away' });
   } finally {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
-import { cp } from 'node:fs/promises';
 import { after, before, test } from 'node:test';
 import { freeBasePort } from '../../fixtures/free-base-port.ts';
+import { snapshotFolder } from '../../fixtures/snapshot-folder.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
 import { request } from '../clients.ts';
@@ -29,7 +29,7 @@ test('a node that resumes while a copy of its data folder is in use stops writin
     return (await first?.api.members())?.some(({ name, state }) => name === 'node-3' && state !== 'alive');
   });
   // As if an administrator had moved the disk of a machine that seemed dead.
-  await cp(family.folder(3), family.folder(4), { recursive: true });
+  await snapshotFolder(family.folder(3), family.folder(4));
   const copy = await family.start(4, { GRAPEVINE_NODE__NAME: 'node-3' });
   await copy.api.publish({ messages: [{ topic: 'a', body: 'by the copy' }], acks: 3 });
   // These wait in its socket and are read first when it resumes.

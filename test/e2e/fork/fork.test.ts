@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { cp, readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
+import { snapshotFolder } from '../../fixtures/snapshot-folder.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
 import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
@@ -42,7 +43,7 @@ test('a node that wrote alone after a restored backup reports its fork, continue
     await untilRootsEqual(all);
     return (await first.root()).origin;
   });
-  await cp(folder, backup, { recursive: true });
+  await snapshotFolder(folder, backup);
   await withCluster(dataDir, { nodes: 2 }, async (first, all) => {
     await publish(first, 'three');
     await untilRootsEqual(all);

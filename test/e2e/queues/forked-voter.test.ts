@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
-import { cp, rename, rm } from 'node:fs/promises';
+import { rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { scopes } from '@grapevine/shared/identity/scopes.ts';
+import { snapshotFolder } from '../../fixtures/snapshot-folder.ts';
 import { until } from '../../fixtures/until.ts';
 import { untilRootsEqual } from '../node-api.ts';
 import { startQueueNodes } from './queue-nodes.ts';
@@ -21,7 +22,7 @@ test('an owner that adopts the other branch of a forked log delivers the jobs in
   await publish(writer, 'common');
   await untilRootsEqual(nodes.map(({ api }) => api));
   await Promise.all([owner.end('SIGTERM'), writer.end('SIGTERM')]);
-  await cp(folder, backup, { recursive: true });
+  await snapshotFolder(folder, backup);
 
   /** The writer continues its log from the backup, with only one other node. */
   const writeBranch = async (witness, ...bodies) => {

@@ -5,6 +5,7 @@ import { after, before, test } from 'node:test';
 import { databaseFolder } from '@grapevine/cluster-node/node-store.ts';
 import { everything } from '@grapevine/cluster-node/store/keys.ts';
 import { LmdbKeyValue } from '@grapevine/cluster-node/store/lmdb-key-value.ts';
+import { snapshotFolder } from '../../fixtures/snapshot-folder.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { WebClient } from '../clients.ts';
 import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
@@ -66,7 +67,7 @@ function fsck(name: string, ...flags: readonly string[]) {
 }
 
 test('a node that lost its disk fetches all messages, and writes a new log', async () => {
-  await cp(join(dataDir, 'node-2'), join(dataDir, 'backup'), { recursive: true });
+  await snapshotFolder(join(dataDir, 'node-2'), join(dataDir, 'backup'));
   await rm(join(dataDir, 'node-3'), { recursive: true });
   await start();
   await publish();

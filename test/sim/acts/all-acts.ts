@@ -10,7 +10,7 @@ import { failingDisk } from './failing-disk.ts';
 import { forget } from './forget.ts';
 import { leave } from './leave.ts';
 import { lossyLinks } from './lossy-links.ts';
-import { loseData, restoreBackup } from './lost-data.ts';
+import { loseData, restoreBackup, restoreCopy } from './lost-data.ts';
 import { partition } from './partition.ts';
 import { burst, publish, publishWithKey } from './publish.ts';
 import { follow, read } from './read.ts';
@@ -42,6 +42,7 @@ export const faults: readonly ActKind[] = [
   tamper,
   replay,
   forget,
+  restoreCopy,
 ];
 
 /**
@@ -51,7 +52,10 @@ export const faults: readonly ActKind[] = [
 export const calmFaults: readonly ActKind[] = [restoreBackup, ...faults.filter(({ silences }) => !silences)];
 
 /** Only in plans of their own, in which no disk loses everything: one sound copy has to remain. */
-export const damageFaults: readonly ActKind[] = [corrupt, ...faults.filter((fault) => fault !== loseData)];
+export const damageFaults: readonly ActKind[] = [
+  corrupt,
+  ...faults.filter((fault) => fault !== loseData && fault !== restoreCopy),
+];
 
 /** Each kind once. */
 export const allFaults: readonly ActKind[] = [...new Set([...faults, ...calmFaults, ...damageFaults])];

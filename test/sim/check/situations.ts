@@ -27,6 +27,7 @@ export const situations = {
   'data folder lost': 'a node lost its data folder and continued as a new origin',
   'acknowledged message lost with its disks': 'all disks failed that had confirmed a message',
   'backup restored': 'a node was restored from a backup of its data folder',
+  'copy started alone': 'a node started from an older copy of its data folder while all others were down',
   'restored to before its first write': 'a node was restored to an empty log, while other nodes had entries of it',
   'own entries came back': 'a node got entries of its own log from its peers',
   'keys rotated': 'the cluster changed its key while it ran',

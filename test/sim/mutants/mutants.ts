@@ -115,6 +115,17 @@ export const mutants: readonly Mutant[] = [
     caughtBy: { faults: ['restore-backup'] },
   },
   {
+    name: 'continues its log in a copy of its data folder',
+    patches: [
+      {
+        file: 'cluster-node/src/data-folder/database-identity.ts',
+        find: 'return recorded !== undefined && recorded !== identity;',
+        replace: 'return false;',
+      },
+    ],
+    caughtBy: { faults: ['restore-copy'] },
+  },
+  {
     name: 'reuses sequence numbers after a restart',
     patches: [
       {
