@@ -4,6 +4,7 @@ import type { ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { callKey, type RpcCall } from './rpc-call.ts';
 import { connectErrorOf } from './rpc-errors.ts';
+import { untilDeadline } from './stream-deadline.ts';
 
 /** What the cluster reports when the time for a call is over. */
 const timeouts: ReadonlySet<ErrorCode> = new Set(['UNAVAILABLE', 'UPSTREAM_TIMEOUT']);
@@ -23,7 +24,8 @@ export function presentErrors(clock: Clock): Interceptor {
     try {
       const response = await next(request);
       if (!response.stream) return response;
-      return { ...response, message: withErrors(response.message, (error) => present(error, call)) };
+      const messages = untilDeadline(response.message, request.signal);
+      return { ...response, message: withErrors(messages, (error) => present(error, call)) };
     } catch (error) {
       throw present(error, call);
     }
