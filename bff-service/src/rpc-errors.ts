@@ -40,12 +40,15 @@ const protocolErrors: Partial<Record<Code, ErrorCode>> = {
   [Code.Unimplemented]: 'UNSUPPORTED_MEDIA_TYPE',
 };
 
+/** Longest message in characters. Some quote the request, and gRPC sends them twice in trailers, whose size clients limit. */
+const maxMessage = 1_200;
+
 /** Returns the message that describes `error` in the details of a response. */
 export function errorDetail(error: GrapevineError, requestId = ''): ErrorDetail {
   const { remedy, retryable } = catalogue[error.code];
   return create(ErrorDetailSchema, {
     code: error.code,
-    message: error.message,
+    message: brief(error.message),
     hint: remedy,
     retryable,
     retryAfterSeconds: error.retryAfterSeconds ?? 0,
@@ -62,15 +65,21 @@ export function connectErrorOf(thrown: unknown, requestId?: string): ConnectErro
   const error = toGrapevineError(thrown);
   const code = codes[error.code] ?? codesByStatus[error.status] ?? Code.Internal;
   const details = [{ desc: ErrorDetailSchema, value: errorDetail(error, requestId) }];
-  return new ConnectError(error.message, code, errorHeaders(error), details, error);
+  return new ConnectError(brief(error.message), code, errorHeaders(error), details, error);
 }
 
 /** Adds details and a cause of the catalogue to an error of a protocol, unless it has them already. */
 export function addDetail(error: ConnectError, requestId?: string): void {
   if (error.details.length > 0) return;
+  Object.assign(error, { rawMessage: brief(error.rawMessage) });
   const cause = new GrapevineError(protocolErrors[error.code] ?? 'BAD_REQUEST', error.rawMessage);
   // The library reports some malformed messages as internal errors.
   if (cause.code === 'BAD_REQUEST') Object.assign(error, { code: Code.InvalidArgument });
   error.cause = cause;
   error.details.push({ desc: ErrorDetailSchema, value: errorDetail(cause, requestId) });
+}
+
+/** gRPC percent-encodes the message, which fails for a lone surrogate. */
+function brief(message: string): string {
+  return (message.length > maxMessage ? `${message.slice(0, maxMessage)}…` : message).toWellFormed();
 }

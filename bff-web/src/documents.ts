@@ -18,6 +18,12 @@ const maxDocuments = 1_000;
 /** Longest document to cache, in characters. Together with `maxDocuments`, this limits the memory to about 100 MiB of parsed documents. */
 const maxRemembered = 8_192;
 
+/**
+ * Most characters and lines of a document whose errors have locations. Each location is found by counting lines from the start, and one error can
+ * have hundreds.
+ */
+const maxLocated = { characters: 32_768, lines: 1_000 };
+
 /** A valid document, or its errors. */
 export type ReadDocument =
   | { readonly document: DocumentNode; readonly errors?: never }
@@ -62,8 +68,10 @@ export class Documents {
 
 /** Parses a document. Throws `GraphQLError`; with the code `QUERY_TOO_COMPLEX` if it has more than `maxTokens` lexical tokens. */
 export function parseWithin(maxTokens: number, source: string | Source, options?: ParseOptions): DocumentNode {
+  const text = typeof source === 'string' ? source : source.body;
+  const noLocation = text.length > maxLocated.characters || text.split(/\r\n|[\n\r]/).length > maxLocated.lines;
   try {
-    return parse(source, { ...options, maxTokens });
+    return parse(source, { ...options, maxTokens, noLocation });
   } catch (error) {
     if (!(error instanceof GraphQLError) || !error.message.includes('tokens. Parsing aborted')) throw error;
     const message = `Expected at most ${maxTokens} lexical tokens.`;

@@ -11,7 +11,7 @@ import type { ResultType } from './accepted-types.ts';
 import { CompiledQueries } from './compiled-queries.ts';
 import type { Documents } from './documents.ts';
 import { contextOf, type GraphSources, type PageSource, type VerifiedRequest } from './graph-context.ts';
-import { graphQLErrorOf, presentResult, type ReportFor } from './graphql-errors.ts';
+import { presentResult, type ReportFor } from './graphql-errors.ts';
 import { type OperationChecks, refusalOf } from './operation-checks.ts';
 import { standsWithTopics } from './operation-cost.ts';
 import type { ResponseCache } from './response-cache.ts';
@@ -66,7 +66,7 @@ export class FastPath {
     const present = (result: ExecutionResult): ResultResponse =>
       responseOf(presentResult(result, type, reportFor(verified.requestId)), type);
     const refusal = refusalOf(query.args, { caller: verified, reportCost: verified.reportCost }, checks);
-    if (refusal !== undefined) return present({ errors: [graphQLErrorOf(refusal)] });
+    if (refusal !== undefined) return present({ errors: [refusal] });
     const { consistency } = verified;
     const atLeast = consistency === undefined ? undefined : decodeToken(consistency);
     // Callers that may read the same topics get the same response.

@@ -18,6 +18,12 @@ const requestMistakes: ReadonlySet<ErrorCode> = new Set([
 /** Longest message in characters. Without a limit, a message that quotes the document could be as long as it. */
 const maxMessage = 1_000;
 
+/** Errors in the response to a request that was not executed. One mistake in a document can cause a hundred. */
+const maxRequestErrors = 10;
+
+/** Locations of one error. A conflict between fields can involve hundreds. */
+const maxLocations = 10;
+
 /** Called for every error of a result. `cause` is set for unexpected errors and is hidden from the client. */
 export type ReportError = (code: ErrorCode, cause?: unknown) => void;
 /** The request whose errors are reported. */
@@ -63,7 +69,8 @@ function statusOf(code: ErrorCode, { data }: ExecutionResult, type: ResultType):
 /** Adds a code to every error of a result, and replaces unexpected errors by `INTERNAL`. */
 export function presentErrors(result: ExecutionResult, report: ReportError): ExecutionResult {
   if (result.errors === undefined || result.errors.length === 0) return result;
-  return { ...result, errors: result.errors.map((error) => presentError(error, report)) };
+  const errors = result.data === undefined ? result.errors.slice(0, maxRequestErrors) : result.errors;
+  return { ...result, errors: errors.map((error) => presentError(error, report)) };
 }
 
 function presentError(error: GraphQLError, report: ReportError): GraphQLError {
@@ -104,5 +111,5 @@ function codeOf(error: GraphQLError): ErrorCode {
 function placeOf(error: GraphQLError | undefined) {
   if (error === undefined) return {};
   const { nodes, source, positions, path } = error;
-  return { nodes, source, positions, path };
+  return { nodes: nodes?.slice(0, maxLocations), source, positions: positions?.slice(0, maxLocations), path };
 }

@@ -1,6 +1,6 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { requireScope } from '@grapevine/shared/identity/identity.ts';
-import { type ExecutionArgs, getOperationAST } from 'graphql';
+import { type ExecutionArgs, type GraphQLError, getOperationAST, getVariableValues } from 'graphql';
 import { isAsyncIterable, type Plugin } from 'graphql-yoga';
 import { noStreamFor } from './accepted-types.ts';
 import type { GraphContext } from './graph-context.ts';
@@ -16,8 +16,8 @@ export interface OperationChecks {
 }
 
 /**
- * Checks an operation before it is executed: the caller must have the scopes of all root fields, and the cost must not exceed `maxCost`. Reports
- * the cost, also to clients that request it with `{"cost": true}` in the request's `extensions`. If the operation is rejected, the
+ * Checks an operation before it is executed: the caller must have the scopes of all root fields, and the cost must not exceed `maxCost`, and the
+ * variables must be valid. Reports the cost, also to clients that request it with `{"cost": true}` in the request's `extensions`. If the operation is rejected, the
  * response contains only this error, so that it can have its own HTTP status.
  */
 export function checkOperations(checks: OperationChecks): Plugin<GraphContext> {
@@ -29,7 +29,7 @@ export function checkOperations(checks: OperationChecks): Plugin<GraphContext> {
         context.reportCost(found);
       };
       const refusal = refusalOf(args, { ...context, reportCost }, checks);
-      if (refusal !== undefined) setResultAndStopExecution({ errors: [graphQLErrorOf(refusal)] });
+      if (refusal !== undefined) setResultAndStopExecution({ errors: [refusal] });
       if (cost === undefined || context.params.extensions?.['cost'] !== true) return undefined;
       const extensions = { cost: { total: cost, limit: checks.maxCost } };
       return {
@@ -39,8 +39,9 @@ export function checkOperations(checks: OperationChecks): Plugin<GraphContext> {
       };
     },
     onSubscribe({ args, context, setResultAndStopExecution }) {
-      const refusal = refusalOf(args, context, checks) ?? noStreamFor(context.request.headers.get('accept'));
-      if (refusal !== undefined) setResultAndStopExecution({ errors: [graphQLErrorOf(refusal)] });
+      const noStream = noStreamFor(context.request.headers.get('accept'));
+      const refusal = refusalOf(args, context, checks) ?? (noStream && graphQLErrorOf(noStream));
+      if (refusal !== undefined) setResultAndStopExecution({ errors: [refusal] });
     },
   };
 }
@@ -55,13 +56,20 @@ export function refusalOf(
   args: Omit<ExecutionArgs, 'contextValue'>,
   context: CheckedContext,
   { onOperation, maxCost }: OperationChecks,
-): GrapevineError | undefined {
+): GraphQLError | undefined {
   const operation = getOperationAST(args.document, args.operationName);
   // Without an operation, the executor returns the error.
   if (operation == null) return undefined;
   onOperation(operation.operation);
   const { schema, document, variableValues } = args;
-  return refuse({ schema, document, operation, variables: variableValues ?? {} }, context, maxCost);
+  const planned = { schema, document, operation, variables: variableValues ?? {} };
+  const refusal = refuse(planned, context, maxCost);
+  return refusal === undefined ? firstInvalidVariable(planned) : graphQLErrorOf(refusal);
+}
+
+/** Executors report each unknown member of a variable with a copy of all its members, which takes quadratic time. This stops at the first. */
+function firstInvalidVariable({ schema, operation, variables }: PlannedOperation): GraphQLError | undefined {
+  return getVariableValues(schema, operation.variableDefinitions ?? [], variables, { maxErrors: 1 }).errors?.[0];
 }
 
 function refuse(

@@ -70,7 +70,7 @@ export class Subscriptions {
     const args: ExecutionArgs = { schema, document, operationName, variableValues, contextValue };
     try {
       const refusal = refusalOf(args, contextValue, checks);
-      if (refusal !== undefined) return [graphQLErrorOf(refusal)];
+      if (refusal !== undefined) return [refusal];
     } catch (error) {
       return [graphQLErrorOf(toGrapevineError(error))];
     }
