@@ -284,7 +284,7 @@ test('errors for invalid input say what was found and what is allowed', async ()
     [
       'mutation { publish(input: { topic: "t", body: "", key: "" }) { heldBy } }',
       'INVALID_ARGUMENT',
-      /^input: key: expected at least 1 character, found 0\.$/,
+      /^input: key: found 0 bytes of UTF-8, expected 1 to 256\.$/,
     ],
     [
       'mutation { publishBatch(input: [{ topic: "t", body: "" }, { topic: "t", body: "", contentType: "\\u0000" }]) { heldBy } }',

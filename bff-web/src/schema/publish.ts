@@ -28,7 +28,7 @@ const PublishInputType = builder.inputType('PublishInput', {
     topic: t.string({ required: true, description: '1 to 200 characters of A-Z a-z 0-9 . _ : / -' }),
     body: t.string({ required: true, description: `At most ${limits.messageBodyBytes} bytes of UTF-8.` }),
     contentType: t.string({ description: `A media type. Default: ${defaultContentType}.` }),
-    key: t.string({ description: 'Subject of the message; at most 256 characters.' }),
+    key: t.string({ description: 'Subject of the message; at most 256 bytes of UTF-8.' }),
     headers: t.field({ type: 'JSON', description: 'An object of lower-case names and text values; at most 32.' }),
     idempotencyKey: t.string({
       description: 'Makes retries safe: publishing again with the same key returns the first message, at any node.',

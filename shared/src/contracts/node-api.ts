@@ -3,8 +3,11 @@
  * Hashes, origins and hybrid clock values are lower-case hex; an `hlc` has 16 digits, so that it sorts as text.
  */
 import { z } from 'zod';
+import { entryLimits } from '../log/entry.ts';
 import { areMessages } from './are-messages.ts';
+import { boundedList } from './bounded-list.ts';
 import { expected } from './expected.ts';
+import { fieldText } from './field-text.ts';
 import { limits } from './limits.ts';
 import { defaultContentType, mediaTypeSchema } from './media-type.ts';
 import { deliveryProblem } from './queue-headers.ts';
@@ -23,10 +26,7 @@ const wellFormed = (text: string): boolean => text.isWellFormed();
 /** Text without lone surrogates, which UTF-8 would replace by another character. */
 const textSchema = z.string().refine(wellFormed, 'expected well-formed Unicode, found a lone surrogate');
 
-/** Headers of one message. */
-const maxHeaders = 32;
-/** Characters of one header value. */
-const maxHeaderValue = 1_024;
+const { headers: maxHeaders, headerValue: maxHeaderValue } = entryLimits;
 
 // Limits the number before the schema checks each header: the schema reports every invalid one, and hundreds of thousands overflow its stack.
 const fewHeaders = z.custom<Record<string, unknown>>(
@@ -44,7 +44,7 @@ const headersSchema = fewHeaders
   .pipe(
     z.record(
       z.string().regex(/^[a-z0-9!#$%&'*+.^_`|~-]{1,64}$/, expected('a lower-case header name')),
-      textSchema.max(maxHeaderValue),
+      fieldText(0, maxHeaderValue),
     ),
   )
   .superRefine((headers, context) => {
@@ -54,7 +54,11 @@ const headersSchema = fewHeaders
   .meta({
     type: 'object',
     maxProperties: maxHeaders,
-    additionalProperties: { type: 'string', maxLength: maxHeaderValue },
+    additionalProperties: {
+      type: 'string',
+      maxLength: maxHeaderValue,
+      description: `At most ${maxHeaderValue} bytes of UTF-8.`,
+    },
   });
 
 /** A message as clients publish it; the node that accepts it adds the other fields. */
@@ -62,9 +66,9 @@ export const draftSchema = z.strictObject({
   topic: topicNameSchema,
   body: textSchema,
   contentType: mediaTypeSchema.default(defaultContentType),
-  key: textSchema.min(1).max(256).optional(),
+  key: fieldText(1, entryLimits.key).optional(),
   headers: headersSchema.default({}),
-  idempotencyKey: textSchema.min(1).max(128).optional(),
+  idempotencyKey: fieldText(1, entryLimits.idempotencyKey).optional(),
 });
 export type Draft = z.infer<typeof draftSchema>;
 export type DraftInput = z.input<typeof draftSchema>;
@@ -121,7 +125,7 @@ export type PublishResponse = z.infer<typeof publishResponseSchema>;
  * that this node does not have. The response is like that of a publish.
  */
 export const eraseRequestSchema = z.strictObject({
-  ids: z.array(hashSchema).min(1).max(limits.idsPerRead),
+  ids: boundedList(hashSchema, 1, limits.idsPerRead),
   acks: publishRequestSchema.shape.acks,
   timeoutMs: publishRequestSchema.shape.timeoutMs,
 });

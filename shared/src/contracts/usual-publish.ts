@@ -1,3 +1,4 @@
+import { entryLimits, textProblem } from '../log/entry.ts';
 import { limits } from './limits.ts';
 import { defaultContentType } from './media-type.ts';
 import { type Draft, defaultTimeoutMs, type PublishRequest } from './node-api.ts';
@@ -33,11 +34,11 @@ function draftOf(value: unknown): Draft | undefined {
   if (typeof body !== 'string' || !body.isWellFormed() || !isEmpty(headers)) return undefined;
   const draft: Draft = { topic, body, contentType: defaultContentType, headers: {} };
   if (key !== undefined) {
-    if (!isText(key, 256)) return undefined;
+    if (!isText(key, entryLimits.key)) return undefined;
     draft.key = key;
   }
   if (idempotencyKey !== undefined) {
-    if (!isText(idempotencyKey, 128)) return undefined;
+    if (!isText(idempotencyKey, entryLimits.idempotencyKey)) return undefined;
     draft.idempotencyKey = idempotencyKey;
   }
   return draft;
@@ -47,8 +48,8 @@ function isWhole(value: unknown, min: number, max: number): value is number {
   return Number.isInteger(value) && (value as number) >= min && (value as number) <= max;
 }
 
-function isText(value: unknown, maxLength: number): value is string {
-  return typeof value === 'string' && value.length > 0 && value.length <= maxLength && value.isWellFormed();
+function isText(value: unknown, maxBytes: number): value is string {
+  return typeof value === 'string' && textProblem(value, 1, maxBytes) === undefined;
 }
 
 function isEmpty(headers: unknown): boolean {

@@ -14,7 +14,7 @@ const said: readonly (readonly [input: unknown, message: string])[] = [
   [{ messages: [{ body: 'x' }] }, 'input: messages.0.topic: expected a string, found nothing'],
   [{ messages: [{ ...draft, body: 3 }] }, 'input: messages.0.body: expected a string, found 3'],
   [{ messages: [{ ...draft, key: {} }] }, 'input: messages.0.key: expected a string, found an object'],
-  [{ messages: [{ ...draft, key: '' }] }, 'input: messages.0.key: expected at least 1 character, found 0'],
+  [{ messages: [{ ...draft, key: '' }] }, 'input: messages.0.key: found 0 bytes of UTF-8, expected 1 to 256'],
   [
     { messages: [{ ...draft, contentType: 'x'.repeat(200) }] },
     'input: messages.0.contentType: expected at most 128 characters, found 200',

@@ -244,13 +244,17 @@ export function requirePublishable(entry: Omit<Entry, 'origin' | 'seq' | 'hlc'>)
 }
 
 function requireText(field: string, text: string, min: number, max: number): void {
+  const problem = textProblem(text, min, max);
+  if (problem !== undefined) throw invalid(`${field}: ${problem}.`);
+}
+
+/** Returns why `text` cannot be stored in a field of `min` to `max` bytes of UTF-8; undefined if it can. */
+export function textProblem(text: string, min: number, max: number): string | undefined {
   // A lone surrogate would be encoded as U+FFFD, so the text would change.
-  if (!text.isWellFormed()) throw invalid(`${field}: expected well-formed Unicode, found a lone surrogate.`);
+  if (!text.isWellFormed()) return 'expected well-formed Unicode, found a lone surrogate';
   // One UTF-16 unit takes at most three bytes, so short texts need not be measured.
   const length = text.length * 3 <= max ? text.length : utf8Length(text);
-  if (length < min || length > max) {
-    throw invalid(`${field}: found ${length} bytes of UTF-8, expected ${min} to ${max}.`);
-  }
+  return length < min || length > max ? `found ${length} bytes of UTF-8, expected ${min} to ${max}` : undefined;
 }
 
 function invalid(message: string): GrapevineError {

@@ -118,7 +118,7 @@ export type Draft = Message$1<"grapevine.v1.Draft"> & {
   contentType: string;
 
   /**
-   * At most 256 characters.
+   * At most 256 bytes of UTF-8.
    *
    * @generated from field: string key = 4;
    */
