@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, beforeEach, describe, test } from 'node:test';
@@ -58,6 +58,20 @@ async function outcome(headers: Record<string, string>, method = 'GET'): Promise
   const response = await fetch(`${gateway.url}/mobile/v1/topics`, { method, headers });
   if (response.status === 200) return '200';
   return `${response.status} ${problemSchema.parse(await response.json()).code}`;
+}
+
+for (const [source, path] of Object.entries(files)) {
+  test(`a metric shows for how long ${source} is invalid`, async () => {
+    const staleAfterWriting = async (text: string): Promise<string[]> => {
+      writeFileSync(path, text);
+      await credentials.reload();
+      const metrics = await (await fetch(`${gateway.adminUrl}/metrics`)).text();
+      return metrics.match(/(?<=_credentials_stale\{source=")\w+(?="\} 1)/g) ?? [];
+    };
+    const valid = readFileSync(path, 'utf8');
+    assert.deepEqual(await staleAfterWriting('{'), [source]);
+    assert.deepEqual(await staleAfterWriting(valid), []);
+  });
 }
 
 describe('an API key', () => {

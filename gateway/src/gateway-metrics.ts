@@ -1,5 +1,6 @@
 import { DurationHistogram, type DurationSeries } from '@grapevine/shared/duration-histogram.ts';
 import { Counter, Gauge, type Registry } from 'prom-client';
+import type { StaleSources } from './auth/open-credentials.ts';
 import type { CacheStatus } from './cache/response-cache.ts';
 import type { CountedIn } from './limits/point-store.ts';
 import type { RateStatus } from './limits/rate-limiter.ts';
@@ -240,6 +241,22 @@ export function exposeCounting(registry: Registry, source: { readonly countedIn:
       for (const place of ['memory', 'redis', 'insurance'] as const) {
         this.set({ place }, source.countedIn === place ? 1 : 0);
       }
+    },
+  });
+}
+
+/** Sources of keys and revocations, read when metrics are collected. */
+export function exposeCredentials(registry: Registry, staleSources: () => StaleSources): void {
+  new Gauge({
+    name: 'grapevine_gateway_credentials_stale',
+    help: '1 while a source of keys or revocations is unreadable or invalid, so that its previous content still applies; else 0.',
+    aggregator: 'max',
+    labelNames: ['source'],
+    registers: [registry],
+    collect() {
+      // Removes sources that are no longer configured.
+      this.reset();
+      for (const [source, isStale] of Object.entries(staleSources())) this.set({ source }, isStale ? 1 : 0);
     },
   });
 }

@@ -1,4 +1,5 @@
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
+import type { OpenCredentials } from './auth/open-credentials.ts';
 import type { ResponseCache } from './cache/response-cache.ts';
 import type { RateStatus } from './limits/rate-limiter.ts';
 import type { LoadLimits } from './load/load-limits.ts';
@@ -16,8 +17,7 @@ export interface GenerationParts {
   readonly cache: ResponseCache;
   /** Each request passes them in this order. */
   readonly steps: readonly Step[];
-  /** Checks the files with credentials now. */
-  readonly reloadCredentials: () => Promise<void>;
+  readonly credentials: Pick<OpenCredentials, 'reload' | 'staleSources'>;
 }
 
 /**

@@ -18,7 +18,14 @@ import type { NotifyWorkers } from './cache/replication.ts';
 import { ResponseCache } from './cache/response-cache.ts';
 import { createEdgeApp } from './edge-app.ts';
 import { createEdgeServer, setRequestTimeouts } from './edge-server.ts';
-import { exposeCache, exposeLimits, exposeLoad, exposeUpstreams, GatewayMetrics } from './gateway-metrics.ts';
+import {
+  exposeCache,
+  exposeCredentials,
+  exposeLimits,
+  exposeLoad,
+  exposeUpstreams,
+  GatewayMetrics,
+} from './gateway-metrics.ts';
 import { Generation, type GenerationParts } from './generation.ts';
 import { Http2Connections } from './http2/http2-connections.ts';
 import { ApiKeyRates } from './limits/api-key-rates.ts';
@@ -119,6 +126,7 @@ export async function startGateway(dependencies: GatewayDependencies): Promise<G
   let current = await openGeneration(config, dependencies, shared);
   exposeUpstreams(metrics, () => current.parts.upstreams.status());
   exposeLimits(metrics, () => current.parts.rates());
+  exposeCredentials(metrics, () => current.parts.credentials.staleSources());
   exposeCache(metrics, () => current.parts.cache.status());
 
   const onError = problemSender(log);
@@ -149,7 +157,7 @@ export async function startGateway(dependencies: GatewayDependencies): Promise<G
         return drain.draining;
       },
       reloadFiles: async () => {
-        await Promise.all([certificates.reload(), current.parts.reloadCredentials()]);
+        await Promise.all([certificates.reload(), current.parts.credentials.reload()]);
       },
       prepare: async (next) => {
         const generation = await openGeneration(next, dependencies, shared);
@@ -313,9 +321,8 @@ async function openGeneration(
     cacheResponses(cache, forwarder, clock),
     forward(forwarder, clock),
   ];
-  const reloadCredentials = (): Promise<void> => credentials.reload();
   const usedSteps = steps.filter((step) => step !== undefined);
-  const parts = { config, routes, upstreams, rates, load, cache, steps: usedSteps, reloadCredentials };
+  const parts = { config, routes, upstreams, rates, load, cache, steps: usedSteps, credentials };
   return new Generation(parts, resources.move());
 }
 

@@ -37,7 +37,7 @@ const settleMs = 200;
 /** Number of attempts to read files that keep changing, until the next check. */
 const maxReadings = 20;
 /** Larger than any list of peers, key file or certificate chain; a larger file means that the path is wrong. */
-const maxFileBytes = 1024 * 1024;
+export const maxFileBytes = 1024 * 1024;
 
 /**
  * A value that is defined by files and reloaded when they change. If files are missing, incomplete or invalid, the previous value stays
@@ -51,6 +51,7 @@ export class WatchedFiles<Value> implements Stoppable {
   #texts: readonly string[];
   #reloading: Promise<void> | undefined;
   #isStale = false;
+  #isRefused = false;
   #stopped = false;
   /** What identified the files before they were last read. */
   #versions: string;
@@ -76,6 +77,11 @@ export class WatchedFiles<Value> implements Stoppable {
 
   get value(): Value {
     return this.#value;
+  }
+
+  /** Whether the files cannot be read or are invalid, so that `value` is that of their previous content. */
+  get isRefused(): boolean {
+    return this.#isRefused;
   }
 
   /** Calls `listener` after every change. The returned function removes it. */
@@ -119,7 +125,9 @@ export class WatchedFiles<Value> implements Stoppable {
       this.#versions = await versionsOf(this.#options.paths);
       try {
         await this.#take(await settled(this.#options));
+        this.#isRefused = false;
       } catch (error) {
+        this.#isRefused = true;
         // The same error would be logged twice.
         this.#readsAgain = false;
         const reason = error instanceof Error ? error.message : String(error);

@@ -18,6 +18,8 @@ export interface JwksUrlOptions {
  * invented token.
  */
 const cooldownMs = 10_000;
+/** The same while no fetch has succeeded yet, and all of the issuer's tokens wait for one. */
+const firstCooldownMs = 1_000;
 const timeoutMs = 5_000;
 /** A set of 64 RSA keys with certificates has about 200 KB. */
 const maxBytes = 512 * 1024;
@@ -35,6 +37,7 @@ export class JwksUrl implements TokenKeys, Stoppable {
   #keys: KeySet = new Map();
   #text = '';
   #version = 0;
+  #isStale = false;
   #fetching: Promise<void> | undefined;
   #nextForUnknownMs = Number.NEGATIVE_INFINITY;
 
@@ -53,6 +56,11 @@ export class JwksUrl implements TokenKeys, Stoppable {
 
   get version(): number {
     return this.#version;
+  }
+
+  /** Whether the last fetch failed. */
+  get isStale(): boolean {
+    return this.#isStale;
   }
 
   find(id: string): PinnedKey | undefined | Promise<PinnedKey | undefined> {
@@ -75,16 +83,21 @@ export class JwksUrl implements TokenKeys, Stoppable {
 
   async #findAfterFetch(id: string): Promise<PinnedKey | undefined> {
     const nowMs = this.#options.clock.monotonicMs();
-    if (this.#fetching === undefined && nowMs < this.#nextForUnknownMs) return undefined;
-    this.#nextForUnknownMs = nowMs + cooldownMs;
-    await this.refresh();
-    return this.#keys.get(id);
+    if (this.#fetching !== undefined || nowMs >= this.#nextForUnknownMs) {
+      this.#nextForUnknownMs = nowMs + (this.#keys.size === 0 ? firstCooldownMs : cooldownMs);
+      await this.refresh();
+    }
+    if (this.#keys.size > 0) return this.#keys.get(id);
+    // The token may be valid, and clients do not retry a 401.
+    const message = 'The token cannot be checked yet, because the keys of its issuer could not be fetched.';
+    throw new GrapevineError('UNAVAILABLE', message, { retryAfterSeconds: firstCooldownMs / 1_000 });
   }
 
   async #refresh(): Promise<void> {
     const { url, log } = this.#options;
     try {
       const text = await this.#fetch();
+      this.#isStale = false;
       if (text === this.#text) return;
       this.#keys = await parseForeignKeySet(text, url, (reason) => log.warn({ url, reason }, 'a token key is skipped'));
       this.#text = text;
@@ -92,6 +105,7 @@ export class JwksUrl implements TokenKeys, Stoppable {
       log.info({ url, keys: this.#keys.size }, 'the token keys of the issuer have changed');
     } catch (error) {
       if (this.#stop.signal.aborted) return;
+      this.#isStale = true;
       const reason = error instanceof Error ? error.message : String(error);
       log.error({ url, reason, keys: this.#keys.size }, 'cannot fetch the token keys; the previous ones remain valid');
     }

@@ -9,10 +9,14 @@ import { JwksUrl } from './jwks-url.ts';
 import { noRevocations, parseRevocations } from './revocations.ts';
 import { allTokenKeys, JwksFile } from './token-keys.ts';
 
+/** For each configured source, by the name of its option: whether it is unusable, so that its previous content still applies. */
+export type StaleSources = Readonly<Record<string, boolean>>;
+
 /** Credentials from files and URLs that are reloaded when they change. */
 export interface OpenCredentials extends Credentials, Stoppable {
   /** Checks all sources now. */
   reload(): Promise<void>;
+  staleSources(): StaleSources;
 }
 
 const noApiKeys: ApiKeySet = new Map();
@@ -45,6 +49,12 @@ export async function openCredentials(
     reload: async () => {
       await Promise.all([jwksFile.reload(), jwksUrl?.refresh(), apiKeys?.reload(), revocations?.reload()]);
     },
+    staleSources: () => ({
+      jwksFile: jwksFile.isStale,
+      ...(jwksUrl && { jwksUrl: jwksUrl.isStale }),
+      ...(apiKeys && { apiKeysFile: apiKeys.isRefused }),
+      ...(revocations && { revocationsFile: revocations.isRefused }),
+    }),
     stop: () => running.disposeAsync(),
   };
 }

@@ -1,5 +1,6 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { z } from 'zod';
+import { revocationFileSchema } from '@grapevine/shared/identity/revocation-file.ts';
+import type { z } from 'zod';
 import { readCredentials, unusableCredentials } from './credential-file.ts';
 
 /** The ways to revoke a credential. */
@@ -17,12 +18,10 @@ export interface Revocations {
 }
 
 const what = 'revocation list';
-const ids = z.array(z.string().min(1).max(256).normalize('NFC')).optional();
-const fileSchema = z.strictObject({ tokens: ids, apiKeys: ids, subjects: ids });
 
 /** A revocation list together with the contents of its file. */
 export interface RevocationList extends Revocations {
-  readonly lists: z.output<typeof fileSchema>;
+  readonly lists: z.output<typeof revocationFileSchema>;
 }
 
 /** No credential is revoked. */
@@ -34,7 +33,7 @@ export const noRevocations: Revocations = { covers: () => false };
  * again.
  */
 export function parseRevocations(text: string, path: string, before?: RevocationList): RevocationList {
-  const lists = readCredentials(fileSchema, text, what, path);
+  const lists = readCredentials(revocationFileSchema, text, what, path);
   for (const [name, entries = []] of Object.entries(before?.lists ?? {})) {
     if (entries.length === 0 || name in lists) continue;
     throw unusableCredentials(what, path, `the member ${name} is missing; write "${name}": [] to end its revocations`);

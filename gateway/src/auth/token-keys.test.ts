@@ -128,6 +128,19 @@ describe('a URL', () => {
     });
   }
 
+  test('tokens get a retryable error until the first fetch has succeeded', async () => {
+    await keys.stop();
+    await closeIssuer();
+    published.status = 503;
+    keys = await openIssuer(0);
+    for (let round = 0; round < 3; round++) await assert.rejects(async () => keys.find('a'), { code: 'UNAVAILABLE' });
+    assert.equal(keys.isStale, true);
+    published.status = 200;
+    clock.advance(1_000);
+    assert.ok(await keys.find('a'));
+    assert.equal(keys.isStale, false);
+  });
+
   test('the keys stay while the issuer is unreachable, and new ones are found afterwards', async () => {
     await keys.stop();
     await closeIssuer();

@@ -9,7 +9,7 @@ export interface TokenKeys {
   readonly version: number;
   /**
    * Returns the key that a token's `kid` names. The `kid` is only looked up: it never becomes part of a path, address
-   * or query.
+   * or query. Rejects with `UNAVAILABLE` while the keys are not known yet.
    */
   find(id: string): PinnedKey | undefined | Promise<PinnedKey | undefined>;
 }
@@ -58,6 +58,11 @@ export class JwksFile implements TokenKeys, Stoppable {
 
   get version(): number {
     return this.#version;
+  }
+
+  /** Whether the file is missing or invalid. */
+  get isStale(): boolean {
+    return this.#file.isRefused;
   }
 
   find(id: string): PinnedKey | undefined {
