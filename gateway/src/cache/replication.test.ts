@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { beforeEach, test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ManualClock } from '@grapevine/shared/clock.ts';
 import { CacheDirectives } from './cache-control.ts';
 import type { CacheMessage } from './replication.ts';
@@ -28,7 +29,8 @@ function workerCache(id: string, other: () => ResponseCache): ResponseCache {
   return new ResponseCache(options, clock, { id, notify });
 }
 
-function deliver(): void {
+async function deliver(): Promise<void> {
+  await nextTurn();
   while (sent.length > 0) for (const { to, message } of sent.splice(0)) to.receive(message);
 }
 
@@ -60,7 +62,7 @@ function hit(cache: ResponseCache, principal = 'bob'): Buffer | undefined {
 test('a response that one worker stores is a hit in the other, with the same age and bytes', async () => {
   await fetchPage(first, 'public, max-age=60');
   clock.advance(50_000);
-  deliver();
+  await deliver();
   assert.deepEqual(hit(second), Buffer.from([0, 128, 255]));
   clock.advance(10_000);
   assert.equal(hit(first), undefined);
@@ -69,7 +71,7 @@ test('a response that one worker stores is a hit in the other, with the same age
 
 test("a principal's response is not shared with others", async () => {
   await fetchPage(first, 'max-age=60, must-revalidate');
-  deliver();
+  await deliver();
   assert.ok(hit(second, 'alice'));
   assert.equal(hit(second, 'bob'), undefined);
 });
@@ -81,18 +83,26 @@ test('responses that each request must revalidate stay in their worker', async (
 
 test('a write through one worker removes the response from both', async () => {
   await fetchPage(first, 'public, max-age=60');
-  deliver();
+  await deliver();
   clock.advance(1);
   second.invalidate(uri, { status: 204, headers: {} });
-  deliver();
+  await deliver();
   assert.equal(hit(first), undefined);
   assert.equal(hit(second), undefined);
+});
+
+test('a write through a worker without a copy removes the response from the other', async () => {
+  await fetchPage(first, 'public, max-age=60');
+  sent = [];
+  second.invalidate(uri, { status: 204, headers: {} });
+  await deliver();
+  assert.equal(hit(first), undefined);
 });
 
 test('a response that was requested before a write through the other worker is stored by neither', async () => {
   const write = (): void => second.invalidate(uri, { status: 204, headers: {} });
   await fetchPage(first, 'public, max-age=60', write);
-  deliver();
+  await deliver();
   assert.equal(hit(second), undefined);
   assert.equal(hit(first), undefined);
 });
@@ -100,7 +110,7 @@ test('a response that was requested before a write through the other worker is s
 test('a response that was on its way during a purge is not stored', async () => {
   await fetchPage(first, 'public, max-age=60');
   for (const cache of [first, second]) cache.purge({ url: '/page' });
-  deliver();
+  await deliver();
   assert.equal(hit(second), undefined);
 });
 
@@ -108,6 +118,6 @@ test('responses of another configuration are ignored', async () => {
   const other = workerCache('other routes', () => second);
   await fetchPage(other, 'public, max-age=60');
   assert.equal(sent.length, 1);
-  deliver();
+  await deliver();
   assert.equal(hit(second), undefined);
 });

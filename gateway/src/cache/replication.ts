@@ -19,10 +19,10 @@ interface StoredMessage {
   readonly storedMs: number;
 }
 
-/** A resource that was changed by a write through another worker. */
+/** Resources that were changed by writes through another worker, at `atMs` or before. */
 interface ChangedMessage {
   readonly kind: 'changed';
-  readonly uri: string;
+  readonly uris: readonly string[];
   readonly atMs: number;
 }
 
@@ -45,6 +45,8 @@ export class Replication {
   readonly #clock: Clock;
   readonly #notify: NotifyWorkers;
   readonly #changes = new RecentChanges();
+  /** Resources that were changed in this turn of the event loop. One message for each write would slow down publishes. */
+  readonly #unannounced = new Set<string>();
 
   /** `cache` identifies the configuration: responses of another one may come from other upstreams. */
   constructor(cache: string, store: ResponseStore, clock: Clock, notify: NotifyWorkers) {
@@ -72,11 +74,11 @@ export class Replication {
     });
   }
 
-  /** A write through this worker has changed a resource. `removed`: its responses that were stored here. */
-  changed(uri: string, removed: readonly StoredResponse[]): void {
-    const atMs = this.#clock.wallMs();
-    this.#changes.add(uri, atMs);
-    if (removed.some((response) => this.#isReplicated(response))) this.#notify({ kind: 'changed', uri, atMs });
+  /** A write through this worker has changed a resource. The others may have responses for it that this one does not have. */
+  changed(uri: string): void {
+    this.#changes.add(uri, this.#clock.wallMs());
+    if (this.#unannounced.size === 0) setImmediate(() => this.#announceChanges());
+    this.#unannounced.add(uri);
   }
 
   /** All workers were told to remove responses. */
@@ -90,7 +92,7 @@ export class Replication {
     const atMs = this.#changes.lastChangeMs(key.uri);
     if (requestedMs <= atMs) {
       // The other worker did not know of the change when it stored the response.
-      this.#notify({ kind: 'changed', uri: key.uri, atMs });
+      this.#notify({ kind: 'changed', uris: [key.uri], atMs });
       return;
     }
     const ageMs = Math.max(0, this.#clock.wallMs() - storedMs);
@@ -105,8 +107,13 @@ export class Replication {
   }
 
   /** Remembers a change that another worker has reported. */
-  receiveChange({ uri, atMs }: ChangedMessage): void {
-    this.#changes.add(uri, atMs);
+  receiveChange({ uris, atMs }: ChangedMessage): void {
+    for (const uri of uris) this.#changes.add(uri, atMs);
+  }
+
+  #announceChanges(): void {
+    this.#notify({ kind: 'changed', uris: [...this.#unannounced], atMs: this.#clock.wallMs() });
+    this.#unannounced.clear();
   }
 
   /** Only responses that the others can use without asking the upstream. */

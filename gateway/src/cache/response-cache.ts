@@ -127,8 +127,8 @@ export class ResponseCache {
   invalidate(uri: string, { status, headers }: Pick<UpstreamResponse, 'status' | 'headers'>): void {
     if (status < 200 || status >= 400) return;
     for (const address of [uri, ...namedAddresses(uri, headers)]) {
-      const removed = this.#removeChanged(address);
-      this.#replication?.changed(address, removed);
+      this.#removeChanged(address);
+      this.#replication?.changed(address);
     }
   }
 
@@ -139,7 +139,7 @@ export class ResponseCache {
       return;
     }
     this.#replication?.receiveChange(message);
-    this.#removeChanged(message.uri);
+    for (const uri of message.uris) this.#removeChanged(uri);
   }
 
   /** Handles the response to a HEAD: removes the stored GET response if it differs (RFC 9111 section 4.3.5). */
@@ -160,12 +160,10 @@ export class ResponseCache {
     return this.#store.purge(matches);
   }
 
-  /** Removes and returns the responses of a resource that has changed. */
-  #removeChanged(uri: string): readonly StoredResponse[] {
-    const removed = this.#store.invalidate(uri);
-    this.#invalidations += removed.length;
+  /** Removes the responses of a resource that has changed. */
+  #removeChanged(uri: string): void {
+    this.#invalidations += this.#store.invalidate(uri).length;
     this.#flights.invalidateAt(uri);
-    return removed;
   }
 
   /** Sends this request to the upstream, and shares the response with identical requests. */
