@@ -34,6 +34,23 @@ test('a preflight is answered at the edge, without a token', async () => {
   assert.equal(gateway.web.started(), begun);
 });
 
+test('pages may send and read the headers of Connect and gRPC-Web', async () => {
+  const { headers } = await ask(`${gateway.url}/web/x`, {
+    method: 'OPTIONS',
+    headers: { origin: friend, ...preflight },
+  });
+  const allowed = headers['access-control-allow-headers']?.split(', ');
+  for (const name of ['connect-protocol-version', 'connect-timeout-ms', 'grpc-timeout', 'x-grpc-web', 'x-user-agent']) {
+    assert.ok(allowed?.includes(name), name);
+  }
+  assert.match(headers['access-control-expose-headers'] ?? '', /grpc-message, grpc-status,/);
+});
+
+test('the referrer policy lets the forms of a page name their own origin', async () => {
+  const { headers } = await ask(`${gateway.url}/web/x`, { headers: { authorization } });
+  assert.equal(headers['referrer-policy'], 'same-origin');
+});
+
 test('other origins are rejected: patterns match completely, not by prefix or suffix', async () => {
   const begun = gateway.web.started();
   const others = [

@@ -1,8 +1,8 @@
 import type { Step } from '../request-context.ts';
 
 /**
- * Headers for every response: no content sniffing, no framing, no referrer. An upstream can override them for its own
- * pages. Each service sets the content security policy of its pages.
+ * Headers for every response: no content sniffing, no framing, no referrer for other origins. (With `no-referrer`, browsers would send
+ * `Origin: null` with a page's own forms.) An upstream can override them. Each service sets the content security policy of its pages.
  */
 const headers = [
   'x-content-type-options',
@@ -10,7 +10,7 @@ const headers = [
   'x-frame-options',
   'DENY',
   'referrer-policy',
-  'no-referrer',
+  'same-origin',
   'cross-origin-resource-policy',
   'same-origin',
 ];

@@ -15,6 +15,16 @@ const origin = z
   );
 const name = z.string().regex(/^[a-z0-9-]{1,64}$/, 'expected a header name in lower case');
 
+/** What the browser clients of Connect and gRPC-Web send, and what they read. */
+const rpcRequestHeaders = [
+  'connect-protocol-version',
+  'connect-timeout-ms',
+  'grpc-timeout',
+  'x-grpc-web',
+  'x-user-agent',
+];
+const rpcResponseHeaders = ['grpc-message', 'grpc-status', 'grpc-status-details-bin'];
+
 export const cors = z
   .strictObject({
     origins: z
@@ -38,12 +48,21 @@ export const cors = z
         'tracestate',
         'x-api-key',
         'x-request-id',
+        ...rpcRequestHeaders,
       ])
       .describe('Request headers that pages may send.'),
     exposedHeaders: z
       .array(name)
       .max(64)
-      .default(['etag', consistencyHeader, 'ratelimit', 'ratelimit-policy', 'retry-after', 'x-request-id'])
+      .default([
+        'etag',
+        consistencyHeader,
+        'ratelimit',
+        'ratelimit-policy',
+        'retry-after',
+        'x-request-id',
+        ...rpcResponseHeaders,
+      ])
       .describe('Response headers that pages may read.'),
     credentials: z
       .boolean()
