@@ -1,12 +1,12 @@
 import { constants, createServer, type Http2Server, type ServerHttp2Session, type ServerHttp2Stream } from 'node:http2';
 import type { Socket } from 'node:net';
-import { TLSSocket } from 'node:tls';
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { EdgeApp, ErrorHandler } from '../edge-app.ts';
 import { AddressLimit } from '../load/address-limit.ts';
 import { rpcProtocolOf } from '../rpc/rpc-protocol.ts';
 import { Http2Request, Http2Response } from './http2-exchange.ts';
+import { sendShutdownNotice } from './shutdown-notice.ts';
 
 /**
  * Node's limits for one connection. A client that exceeds the first two is told so by a reset of the request; the others
@@ -48,12 +48,6 @@ const discardMs = 5_000;
 /** How much of a request may be on its way. Node's default of 64 KB would limit uploads from far away to 1 MB/s. */
 const connectionWindowBytes = 1024 * 1024;
 const streamWindowBytes = 256 * 1024;
-
-/**
- * A GOAWAY frame that refuses nothing: it has the highest number that a request can have (RFC 9113 section 6.8). Node can send it too, but
- * then ignores requests that are on their way.
- */
-const goingAway = Buffer.from([0, 0, 8, 7, 0, 0, 0, 0, 0, 0x7f, 0xff, 0xff, 0xff, 0, 0, 0, 0]);
 
 /** Time until no worker accepts connections any more. Clients that are sent away before that could come back. */
 const portClosedMs = 100;
@@ -138,9 +132,7 @@ export class Http2Connections {
   drain(graceMs: number): void {
     const ask = (): void => {
       for (const [session, { socket }] of this.#connections) {
-        // With TLS, this write could collide with one of the session.
-        if (socket instanceof TLSSocket) session.close();
-        else if (!session.closed) socket.write(goingAway);
+        if (!session.closed && !sendShutdownNotice(socket)) session.close();
       }
     };
     const close = (): void => {
