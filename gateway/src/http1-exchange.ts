@@ -1,5 +1,6 @@
 import { IncomingMessage, ServerResponse } from 'node:http';
 import type { Readable } from 'node:stream';
+import { TLSSocket } from 'node:tls';
 import { prepareEarlyResponse } from './early-response.ts';
 import { type EdgeRequest, type EdgeResponse, RequestContext } from './request-context.ts';
 
@@ -43,8 +44,24 @@ export class Http1Response extends ServerResponse<Http1Request> implements EdgeR
   // Node calls it for every response, with one of several lists of arguments.
   override writeHead(...head: unknown[]): this {
     if (!this.req.complete) prepareEarlyResponse(this.req, this);
+    // Node would keep the reason phrase of a head that it has rejected.
+    this.statusMessage = '';
     Reflect.apply(super.writeHead, this, head);
     return this;
+  }
+
+  /** Headers have one character for each byte, but Node writes a head without a body in the socket's default encoding. */
+  override flushHeaders(): void {
+    this.req.socket.setDefaultEncoding('latin1');
+    super.flushHeaders();
+    this.req.socket.setDefaultEncoding('utf8');
+  }
+
+  /** HTTP/1.0 has no chunks, so a connection that closes normally would complete the body. TLS marks its own end. */
+  override destroy(error?: Error): this {
+    const { httpVersion, socket } = this.req;
+    if (httpVersion === '1.0' && !(socket instanceof TLSSocket) && !socket.destroyed) socket.resetAndDestroy();
+    return super.destroy(error);
   }
 
   /** Writing the responses of one turn together takes less time than writing each between other work. */

@@ -158,7 +158,7 @@ for (const engine of engines) {
         assert.equal(await breakerState(), 'open');
       });
 
-      test('when half open, is not closed by a client that disconnects', async () => {
+      test('when half open, is neither closed nor opened by a client that disconnects', async () => {
         await waitLongForUpstreams();
         await openBreaker();
         gateway.web.respondWith(() => {});
@@ -168,9 +168,13 @@ for (const engine of engines) {
         const stop = new AbortController();
         const probe = gateway.fetch('/web/x', { signal: stop.signal });
         await until('the probe is there', () => gateway.web.started() === begun + 1);
+        const aborted = gateway.web.aborted();
         stop.abort();
         await assert.rejects(probe);
-        await until('it is open again', async () => (await breakerState()) === 'open');
+        await until('the probe is cancelled', () => gateway.web.aborted() > aborted);
+        assert.equal(await breakerState(), 'half-open');
+        gateway.web.respondWith((_request, response) => response.end());
+        assert.equal((await gateway.fetch('/web/x')).status, 200);
       });
 
       test('is not opened by client errors', async () => {

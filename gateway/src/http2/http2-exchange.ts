@@ -3,6 +3,7 @@ import { constants, type IncomingHttpHeaders as Http2Headers, type ServerHttp2St
 import type { Socket } from 'node:net';
 import type { Readable } from 'node:stream';
 import { afterUpload } from '../after-upload.ts';
+import { headersByName } from '../headers-by-name.ts';
 import { type EdgeRequest, type EdgeResponse, RequestContext } from '../request-context.ts';
 
 /**
@@ -62,8 +63,10 @@ export class Http2Request implements EdgeRequest {
     return this.#stream;
   }
 
+  /** Node also ends the body of a request that was reset, or whose connection was lost. */
   get complete(): boolean {
-    return this.#stream.readableEnded;
+    const { readableEnded, aborted, rstCode } = this.#stream;
+    return readableEnded && !aborted && rstCode === constants.NGHTTP2_NO_ERROR;
   }
 }
 
@@ -100,7 +103,7 @@ export class Http2Response implements EdgeResponse {
   }
 
   writeInformation(status: number, headers: string[]): void {
-    if (!this.closed) this.#stream.additionalHeaders({ ...byName(headers), ':status': status });
+    if (!this.closed) this.#stream.additionalHeaders({ ...headersByName(headers), ':status': status });
   }
 
   writeHead(status: number, headers: string[] | Record<string, string>): this {
@@ -152,7 +155,7 @@ export class Http2Response implements EdgeResponse {
   }
 
   endWithTrailers(trailers: string[]): void {
-    this.#trailers = byName(trailers);
+    this.#trailers = headersByName(trailers);
     this.flushHeaders();
     this.end();
   }
@@ -169,14 +172,4 @@ export class Http2Response implements EdgeResponse {
   once(event: 'close' | 'drain', listener: () => void): void {
     this.#stream.once(event, listener);
   }
-}
-
-function byName(list: readonly string[]): Record<string, string[]> {
-  // A header can be called `constructor`.
-  const values: Record<string, string[]> = Object.create(null);
-  for (let index = 0; index < list.length; index += 2) {
-    const name = list[index] ?? '';
-    values[name] = [...(values[name] ?? []), list[index + 1] ?? ''];
-  }
-  return values;
 }

@@ -14,6 +14,16 @@ export function rpcProtocolOf(headers: IncomingHttpHeaders): RpcProtocol | undef
   return (grpc ?? connect)?.toLowerCase() as RpcProtocol | undefined;
 }
 
+/** Whether a body is gRPC-Web in Base64. The gateway does not read its messages, so it can only cut such a stream off. */
+export function isGrpcWebText(headers: IncomingHttpHeaders): boolean {
+  return /^application\/grpc-web-text(?=$|[+;\s])/i.test(headers['content-type'] ?? '');
+}
+
+/** Whether a body consists of the messages of a call, in any protocol and encoding. */
+export function hasRpcMessages(headers: IncomingHttpHeaders): boolean {
+  return rpcProtocolOf(headers) !== undefined || isGrpcWebText(headers);
+}
+
 /** Milliseconds of each unit of `grpc-timeout`. */
 const units: Readonly<Record<string, number>> = { H: 3_600_000, M: 60_000, S: 1_000, m: 1, u: 1e-3, n: 1e-6 };
 

@@ -16,14 +16,13 @@ export function forward(forwarder: Forwarder, clock: Clock): Step {
   return async (request, response) => {
     const { context } = request;
     if (request.socket.destroyed) return;
-    const startedMs = clock.monotonicMs();
     try {
       const reading = readBody(request, context.maxBodyBytes);
       // Most requests have no body. Each `await` costs about as much as a whole step.
       const body = reading instanceof Promise ? await reading : reading;
       const onInterim = (status: number, headers: IncomingHttpHeaders): void =>
         deliverInterim(status, headers, request, response);
-      const forwarding = forwarder.forward(request, body, onInterim, { startedMs });
+      const forwarding = forwarder.forward(request, body, onInterim);
       const { exchange } = forwarding;
       context.onFinished.push(() => exchange.cancel());
       context.tried = exchange.tried;

@@ -1,7 +1,7 @@
 import { connect, type Socket } from 'node:net';
 
 /** Types of frames (RFC 9113 section 6). */
-export const frameTypes = { headers: 1, reset: 3, settings: 4, ping: 6, goaway: 7, continuation: 9 };
+export const frameTypes = { data: 0, headers: 1, reset: 3, settings: 4, ping: 6, goaway: 7, continuation: 9 };
 const preface = 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n';
 
 export function frame(type: number, payload: Uint8Array = new Uint8Array(), stream = 0, flags = 0): Buffer {
@@ -11,6 +11,14 @@ export function frame(type: number, payload: Uint8Array = new Uint8Array(), stre
   head.writeUInt8(flags, 4);
   head.writeUInt32BE(stream, 5);
   return Buffer.concat([head, payload]);
+}
+
+/** Returns a complete HEADERS frame without compression, for names and values shorter than 127 bytes. A body may follow. */
+export function headersFrame(stream: number, headers: Readonly<Record<string, string>>): Buffer {
+  const literal = (text: string): number[] => [text.length, ...Buffer.from(text)];
+  const block = Object.entries(headers).flatMap(([name, value]) => [0, ...literal(name), ...literal(value)]);
+  const endHeaders = 4;
+  return frame(frameTypes.headers, Buffer.from(block), stream, endHeaders);
 }
 
 export interface FrameConnection {

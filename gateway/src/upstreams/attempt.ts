@@ -3,7 +3,7 @@ import type { Duplex } from 'node:stream';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { HostWatch } from '@grapevine/shared/http/host-watch.ts';
 import type { Flow, OutgoingRequest, ReceivedHeaders, ResponseSink } from '@grapevine/shared/http-client/exchange.ts';
-import { rpcProtocolOf } from '../rpc/rpc-protocol.ts';
+import { hasRpcMessages } from '../rpc/rpc-protocol.ts';
 import type { ResponseReader, ResponseStream, UpstreamResponse } from '../upstream-response.ts';
 import { combinedHeaders } from './combined-headers.ts';
 import { ClientDisconnected, explainFailure, unreachable } from './failures.ts';
@@ -23,9 +23,9 @@ export interface AttemptOwner {
   /** Whether its host can be reached. */
   readonly host: HostWatch;
   /** `response` of an attempt that started at `startedMs` has resolved. */
-  onResponse(response: UpstreamResponse, startedMs: number): void;
+  onResponse(response: UpstreamResponse, request: AttemptedRequest, startedMs: number): void;
   /** `response` has rejected. */
-  onError(error: Error): void;
+  onError(error: Error, request: AttemptedRequest): void;
   /** The connection is free again, or closed. */
   onFinished(): void;
 }
@@ -33,11 +33,21 @@ export interface AttemptOwner {
 /** The parts of a request that its attempts need. */
 export interface AttemptedRequest {
   readonly body: RequestBody;
+  /** Whether it is a call of gRPC or a similar protocol. */
+  readonly isCall: boolean;
+  /** Whether the upstream may wait for news before it responds. */
+  readonly isLongPoll: boolean;
+  /** When the response must have started, by the monotonic clock. */
+  readonly deadlineMs: number;
+  /** Whether the client has set a deadline, and the route has no shorter one. */
+  readonly hasClientDeadline: boolean;
   /** Called for interim responses. */
   readonly onInterim: (status: number, headers: IncomingHttpHeaders) => void;
 }
 
 const noBytes = Buffer.alloc(0);
+/** The gateway removes `Transfer-Encoding`, so a body in any other coding would reach the client without a label. */
+const decodedCodings = /^(?:chunked|identity)$/i;
 
 /**
  * One attempt to get a response from one instance. `response` settles exactly once: for a short response when it is
@@ -82,7 +92,10 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
     this.#startedMs = startedMs;
     this.timeoutTicks = IdleTimeouts.timeoutTicks(idleTimeoutMs);
     owner.idleTimeouts.add(this);
-    if (request.body instanceof StreamedBody) request.body.onProgress(() => this.#recordActivity());
+    if (request.body instanceof StreamedBody) {
+      request.body.onProgress(() => this.#recordActivity());
+      request.body.once('error', (error) => this.#abort(error));
+    }
   }
 
   /** The request on its way to the instance. It is set after the attempt was created. */
@@ -100,7 +113,12 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
 
   started(status: number, received: ReceivedHeaders, flow: Flow): void {
     this.#recordReceived();
-    const headers = combinedHeaders(received);
+    const headers = combinedHeaders(received, this.#request.isCall);
+    if (!decodedCodings.test(headers['transfer-encoding'] ?? 'identity')) {
+      const message = 'The service behind the gateway used a transfer coding other than chunked.';
+      this.#abort(new GrapevineError('UPSTREAM_FAILED', message));
+      return;
+    }
     if (headers.connection === 'close') this.#owner.host.suspect();
     this.#status = status;
     this.#headers = headers;
@@ -108,7 +126,7 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
     const length = headers['content-length'];
     if (length === undefined) {
       // A stream of events or messages may be idle for any time, and its head must not wait for the first one.
-      if (isEventStream(headers) || rpcProtocolOf(headers) !== undefined) {
+      if (isEventStream(headers) || hasRpcMessages(headers)) {
         this.#owner.idleTimeouts.delete(this);
         this.#unsubscribeFromHost = this.#owner.host.whenVanished(() => this.onQuiet());
       }
@@ -140,7 +158,7 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
 
   ended(trailers?: ReceivedHeaders): void {
     this.#complete = true;
-    this.#trailers = trailers && combinedHeaders(trailers);
+    this.#trailers = trailers && combinedHeaders(trailers, this.#request.isCall);
     this.#finish();
     if (this.#isStreaming) this.#reader?.end(this.#trailers);
     else this.#respond(this.#bufferedBody());
@@ -220,12 +238,12 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
 
   #settle(response: UpstreamResponse): void {
     this.settledResponse = response;
-    this.#owner.onResponse(response, this.#startedMs);
+    this.#owner.onResponse(response, this.#request, this.#startedMs);
     this.#resolve(response);
   }
 
   #fail(error: Error): void {
-    this.#owner.onError(error);
+    this.#owner.onError(error, this.#request);
     this.#reject(error);
   }
 
@@ -233,7 +251,7 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
     return this.#buffered.length <= 1 ? (this.#buffered[0] ?? noBytes) : Buffer.concat(this.#buffered);
   }
 
-  #abort(error: GrapevineError): void {
+  #abort(error: Error): void {
     if (this.#isFinished) return;
     this.failed(error, true);
     this.#outgoing?.cancel();

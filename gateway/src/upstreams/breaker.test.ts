@@ -34,7 +34,7 @@ test('admits one request when half open, whose result decides', () => {
   for (const [end, state] of [
     ['succeed', 'closed'],
     ['fail', 'open'],
-    ['abandon', 'open'],
+    ['abandon', 'half-open'],
   ] as const) {
     const breaker = breakerAfter(['failed', 'failed', 'failed', 'failed']);
     assert.equal(breaker.admits(499), false);
@@ -43,7 +43,7 @@ test('admits one request when half open, whose result decides', () => {
     assert.equal(breaker.admits(500), false);
     breaker[end](600);
     assert.equal(breaker.state(600), state, end);
-    assert.equal(breaker.admits(600), state === 'closed');
+    assert.equal(breaker.admits(600), state !== 'open');
     assert.equal(breaker.admits(1_100), true);
   }
 });

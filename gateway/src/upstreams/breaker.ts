@@ -62,12 +62,12 @@ export class Breaker {
   }
 
   /**
-   * A request starts. One of the methods below must be called when its result is known. A half-open breaker does not wait for that of a long
-   * poll, or a healthy instance would get no other request for as long as the poll lasts.
+   * A request starts. One of the methods below must be called when its result is known. A half-open breaker does not wait for that of a request
+   * that `mayTakeLong`, such as a long poll, or a healthy instance would get no other request for as long as it lasts.
    */
-  start(nowMs: number, isLongPoll = false): void {
+  start(nowMs: number, mayTakeLong = false): void {
     this.#sliceAt(nowMs).requests++;
-    if (!isLongPoll && this.state(nowMs) === 'half-open') this.#isTrying = true;
+    if (!mayTakeLong && this.state(nowMs) === 'half-open') this.#isTrying = true;
   }
 
   succeed(nowMs: number): void {
@@ -83,9 +83,9 @@ export class Breaker {
     if (state === 'half-open' || (state === 'closed' && isTooMuch)) this.#open(nowMs);
   }
 
-  /** The client disconnected before there was a result, which proves neither success nor failure. */
-  abandon(nowMs: number): void {
-    if (this.#isTrying) this.#open(nowMs);
+  /** A request ended because of its client, which proves neither success nor failure. A half-open breaker admits the next one. */
+  abandon(): void {
+    this.#isTrying = false;
   }
 
   /** Closes the breaker and forgets earlier failures. */

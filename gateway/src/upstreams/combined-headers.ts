@@ -38,15 +38,15 @@ const contradicted: Readonly<Record<string, string | undefined>> = {
 
 /**
  * Returns one string for each header, as the types of `node:http` require; only `Set-Cookie` stays a list. Repeated
- * lines are joined (RFC 9110 section 5.3).
+ * lines are joined (RFC 9110 section 5.3), except for the metadata of a call, where each is a value of its own.
  */
-export function combinedHeaders(received: ReceivedHeaders): IncomingHttpHeaders {
+export function combinedHeaders(received: ReceivedHeaders, isCall = false): IncomingHttpHeaders {
   if (hasOnlyStrings(received)) return received;
   const combined: IncomingHttpHeaders = {};
   for (const name in received) {
     const value = received[name];
     if (typeof value === 'string') combined[name] = value;
-    else if (value !== undefined) combined[name] = combinedLines(name, value);
+    else if (value !== undefined) combined[name] = combinedLines(name, value, isCall);
   }
   return combined;
 }
@@ -57,10 +57,10 @@ function hasOnlyStrings(received: ReceivedHeaders): received is Readonly<Record<
   return true;
 }
 
-function combinedLines(name: string, lines: readonly string[]): string | string[] | undefined {
+function combinedLines(name: string, lines: readonly string[], isCall: boolean): string | string[] | undefined {
   const [first] = lines;
   if (name === 'set-cookie') return [...lines];
   if (lines.length === 1 || firstCounts.has(name)) return first;
   if (Object.hasOwn(contradicted, name)) return lines.every((line) => line === first) ? first : contradicted[name];
-  return lines.join(', ');
+  return isCall && name !== 'connection' ? [...lines] : lines.join(', ');
 }

@@ -5,7 +5,7 @@ import type { EdgeRequest, EdgeResponse } from '../request-context.ts';
 import { CallStream } from '../rpc/call-stream.ts';
 import { grpcStatusOf } from '../rpc/grpc-status.ts';
 import { returnedTrailers } from '../rpc/returned-trailers.ts';
-import { rpcProtocolOf } from '../rpc/rpc-protocol.ts';
+import { isGrpcWebText, rpcProtocolOf } from '../rpc/rpc-protocol.ts';
 import type { ResponseStream, UpstreamResponse } from '../upstream-response.ts';
 import { isEventStream } from './attempt.ts';
 import { ClientStream } from './client-stream.ts';
@@ -82,6 +82,7 @@ function deliverStream(
   }
   const stream = new ClientStream(body, response);
   if (isEventStream(upstreamResponse.headers)) context.beginStream(() => stream.endEvents());
+  else if (isGrpcWebText(upstreamResponse.headers)) context.beginStream(() => stream.abort());
 }
 
 function openTunnel(

@@ -1,8 +1,7 @@
-import type { IncomingHttpHeaders } from 'node:http';
 import { timeLeftHeader } from '@grapevine/shared/contracts/headers.ts';
 import type { HttpRequestOptions } from '@grapevine/shared/http-client/exchange.ts';
 import type { UpstreamResponse } from '../upstream-response.ts';
-import { Attempt, type AttemptOwner } from './attempt.ts';
+import { Attempt, type AttemptedRequest, type AttemptOwner } from './attempt.ts';
 import { StreamedBody } from './request-body.ts';
 import type { Engine } from './upstream.ts';
 
@@ -11,24 +10,17 @@ export interface TriedInstance {
   readonly url: string;
 }
 
-export interface ExchangeOptions {
+export interface ExchangeOptions extends AttemptedRequest {
   readonly engine: Engine;
   readonly method: string;
   readonly path: string;
   /** The exchange adds headers of its own. */
   readonly headers: string[];
-  readonly body: Buffer | StreamedBody | undefined;
   readonly upgrade: boolean;
   /** Longest time without any data, in milliseconds. */
   readonly idleTimeoutMs: number;
-  /** When the response must have started, by the monotonic clock. */
-  readonly deadlineMs: number;
   /** Milliseconds without a response after which a second attempt starts at another instance; never when undefined. */
   readonly hedgeAfterMs: number | undefined;
-  /** Whether the upstream may wait for news before it responds. */
-  readonly isLongPoll: boolean;
-  /** Called for interim responses. */
-  readonly onInterim: (status: number, headers: IncomingHttpHeaders) => void;
 }
 
 /** A client's request to an upstream, with all its attempts. */

@@ -40,8 +40,8 @@ export function unreachable(cause?: Error): RequestNotSent {
  * Returns the client's error for a failed exchange with an upstream. `sent`: whether any part of the request may have
  * reached it.
  */
-export function explainFailure(error: Error, sent: boolean): GrapevineError {
-  if (error instanceof GrapevineError) return error;
+export function explainFailure(error: Error, sent: boolean): GrapevineError | ClientDisconnected {
+  if (error instanceof GrapevineError || error instanceof ClientDisconnected) return error;
   const cause = connectionError(error);
   if (!sent) return unreachable(cause);
   return new GrapevineError(

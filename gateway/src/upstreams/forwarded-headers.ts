@@ -138,11 +138,12 @@ export function returnedHeaders(
   rules?: HeaderRules,
 ): string[] {
   const returned: string[] = [];
+  let length: string | undefined;
   const named = namedByConnection(headers.connection);
   for (const name in headers) {
-    if (!notReturned.has(name) && !named.includes(name) && rules?.dropped.has(name) !== true) {
-      append(returned, name, headers[name]);
-    }
+    if (notReturned.has(name) || named.includes(name) || rules?.dropped.has(name) === true) continue;
+    if (name === 'content-length') length = headers[name];
+    else append(returned, name, headers[name]);
   }
   for (let index = 0; index < gatewayHeaders.length; index += 2) {
     const [name = '', value] = [gatewayHeaders[index], gatewayHeaders[index + 1]];
@@ -151,6 +152,8 @@ export function returnedHeaders(
     if (isMissing && rules?.dropped.has(name) !== true) append(returned, name, value);
   }
   if (rules !== undefined) returned.push(...rules.set);
+  // Last, because Node decodes a `Content-Disposition` that follows it as UTF-8.
+  append(returned, 'content-length', length);
   return returned;
 }
 

@@ -2,7 +2,8 @@ import type { IncomingHttpHeaders } from 'node:http';
 import type { Clock } from '@grapevine/shared/clock.ts';
 import type { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
 import type { EdgeRequest } from '../request-context.ts';
-import { callTimeoutMs, rpcProtocolOf } from '../rpc/rpc-protocol.ts';
+import { withSeparateLines } from '../rpc/metadata.ts';
+import { callTimeoutMs, hasRpcMessages } from '../rpc/rpc-protocol.ts';
 import type { UpstreamResponse } from '../upstream-response.ts';
 import { Exchange, type ExchangeOptions } from './exchange.ts';
 import { forwardedHeaders } from './forwarded-headers.ts';
@@ -29,8 +30,6 @@ export interface Forwarding {
 }
 
 export interface ForwardOptions {
-  /** When the deadline started to run, by the monotonic clock; now when absent. */
-  readonly startedMs?: number;
   /** Replaces the client's conditions, as alternating names and values. */
   readonly conditions?: readonly string[] | undefined;
 }
@@ -50,15 +49,22 @@ export class Forwarder {
   }
 
   forward(
-    { context, headers, method, url }: EdgeRequest,
+    request: EdgeRequest,
     body: ExchangeOptions['body'],
     onInterim: ExchangeOptions['onInterim'],
-    { startedMs = this.#clock.monotonicMs(), conditions }: ForwardOptions,
+    { conditions }: ForwardOptions = {},
   ): Forwarding {
+    const { context, method, url } = request;
     const { route, identity } = context;
     if (route?.upstream === undefined) throw new Error('the request has no route with an upstream');
     const signedIdentity = identity === undefined ? undefined : this.#signer.sign(identity);
-    const callMs = rpcProtocolOf(headers) === undefined ? undefined : (callTimeoutMs(headers) ?? longestCallMs);
+    const isRpc = hasRpcMessages(request.headers);
+    const isCall = isRpc && method === 'POST';
+    const headers = isCall ? withSeparateLines(request) : request.headers;
+    const clientMs = callTimeoutMs(request.headers);
+    const callMs = isRpc ? (clientMs ?? longestCallMs) : undefined;
+    const { timeoutMs, deadlineMs } = route.config;
+    const ownMs = Math.min(timeoutMs ?? Infinity, deadlineMs ?? Infinity);
     const exchange = new Exchange({
       engine: route.engine,
       method,
@@ -69,9 +75,12 @@ export class Forwarder {
           : [...forwardedHeaders(withoutConditions(headers), context, signedIdentity), ...conditions],
       body,
       upgrade: context.upgrade !== undefined,
-      idleTimeoutMs: route.config.timeoutMs ?? callMs ?? this.#times.upstreamTimeoutMs,
-      deadlineMs: startedMs + Math.min(callMs ?? Infinity, route.config.deadlineMs ?? callMs ?? this.#times.deadlineMs),
+      idleTimeoutMs: timeoutMs ?? callMs ?? this.#times.upstreamTimeoutMs,
+      deadlineMs:
+        this.#clock.monotonicMs() + Math.min(callMs ?? Infinity, deadlineMs ?? callMs ?? this.#times.deadlineMs),
       hedgeAfterMs: route.config.hedgeAfterMs,
+      hasClientDeadline: clientMs !== undefined && clientMs <= ownMs,
+      isCall,
       isLongPoll: route.config.longPoll,
       onInterim,
     });

@@ -5,9 +5,18 @@ import type { Random } from '@grapevine/shared/random.ts';
 import type { Release } from '@grapevine/shared/release.ts';
 import { z } from 'zod';
 import type { UpstreamResponse } from '../upstream-response.ts';
-import { Attempt } from './attempt.ts';
+import { Attempt, type AttemptedRequest } from './attempt.ts';
 import { IdleTimeouts } from './idle-timeouts.ts';
 import type { UpstreamInstance } from './upstream-instance.ts';
+
+const probeRequest: AttemptedRequest = {
+  body: undefined,
+  isCall: false,
+  isLongPoll: false,
+  deadlineMs: Number.POSITIVE_INFINITY,
+  hasClientDeadline: false,
+  onInterim: () => {},
+};
 
 export interface HealthCheckOptions {
   readonly path: string;
@@ -89,7 +98,7 @@ export class HealthCheck {
       onError: ignore,
       onFinished: ignore,
     };
-    const attempt = new Attempt(owner, { body: undefined, onInterim: ignore }, timeoutMs, 0);
+    const attempt = new Attempt(owner, probeRequest, timeoutMs, 0);
     this.#attempt = attempt;
     const headers = ['user-agent', 'grapevine-gateway', identityHeader, this.#ports.signIdentity()];
     attempt.outgoing = this.#instance.probe({ method: 'GET', path, headers, body: undefined, upgrade: false }, attempt);

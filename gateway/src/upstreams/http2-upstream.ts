@@ -3,10 +3,9 @@ import {
   type ClientHttp2Stream,
   connect,
   constants,
-  type IncomingHttpHeaders,
   type SecureClientSessionOptions,
 } from 'node:http2';
-import { Readable } from 'node:stream';
+import { addAbortSignal, Readable } from 'node:stream';
 import { guardedLookup } from '@grapevine/shared/http/forbidden-target.ts';
 import type { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
 import type {
@@ -15,6 +14,7 @@ import type {
   ReceivedHeaders,
   ResponseSink,
 } from '@grapevine/shared/http-client/exchange.ts';
+import { headersByName } from '../headers-by-name.ts';
 import type { Upstream } from './upstream.ts';
 
 /**
@@ -140,21 +140,26 @@ class Http2Exchange implements OutgoingRequest {
   #sink: ResponseSink | undefined;
   #trailers: ReceivedHeaders | undefined = undefined;
   #error: Error | undefined = undefined;
+  /** Whether the upstream has marked the end of its response (END_STREAM). */
+  #isComplete = false;
 
   constructor(stream: ClientHttp2Stream, body: HttpRequestOptions['body'], sink: ResponseSink) {
     this.#stream = stream;
     this.#body = body;
     this.#sink = sink;
-    stream.on('headers', (headers) => {
+    stream.on('headers', (headers, _flags, lines) => {
       const status = headers[':status'] ?? 0;
-      if (status !== constants.HTTP_STATUS_CONTINUE) this.#sink?.interim(status, withoutPseudo(headers));
+      if (status !== constants.HTTP_STATUS_CONTINUE) this.#sink?.interim(status, withoutPseudo(lines));
     });
-    stream.on('response', (headers) => {
-      this.#sink?.started(headers[':status'] ?? 0, withoutPseudo(headers), stream);
+    stream.on('response', (headers, _flags, lines) => {
+      this.#sink?.started(headers[':status'] ?? 0, withoutPseudo(lines), stream);
     });
     stream.on('data', (chunk: Buffer) => this.#sink?.received(chunk));
-    stream.on('trailers', (trailers) => {
-      this.#trailers = withoutPseudo(trailers);
+    stream.on('trailers', (_trailers, _flags, lines) => {
+      this.#trailers = withoutPseudo(lines);
+    });
+    onEndStream(stream, () => {
+      this.#isComplete = true;
     });
     stream.on('end', () => this.#onEnd());
     stream.on('error', (error) => {
@@ -163,11 +168,13 @@ class Http2Exchange implements OutgoingRequest {
     stream.on('close', () => this.#fail(this.#error ?? new Error(`reset with code ${stream.rstCode}`)));
     if (!(body instanceof Readable)) {
       if (body !== undefined) stream.end(body);
-    } else if (body.errored === null) {
-      body.on('error', (error) => this.#giveUp(error)).pipe(stream);
-    } else {
-      this.#giveUp(body.errored);
+      return;
     }
+    // An upstream may stop an upload after its response (RFC 9113 section 8.1). A further write would destroy what is still unread.
+    stream.once('aborted', () => body.unpipe(stream));
+    // Without a connection, the body stays unread for another attempt.
+    if (stream.pending) stream.once('ready', () => body.pipe(stream));
+    else body.pipe(stream);
   }
 
   /** A refused request has reached the upstream, but not its application (RFC 9113 section 8.7). */
@@ -178,20 +185,19 @@ class Http2Exchange implements OutgoingRequest {
   cancel(): void {
     if (this.#sink === undefined) return;
     this.#finish();
-    this.#stream.close(constants.NGHTTP2_CANCEL);
+    this.#reset();
   }
 
   #onEnd(): void {
-    // Node also ends a stream that was reset.
-    if (this.#stream.aborted || this.#stream.rstCode !== constants.NGHTTP2_NO_ERROR) return;
+    if (!this.#isComplete || this.#stream.rstCode !== constants.NGHTTP2_NO_ERROR) return;
     this.#sink?.ended(this.#trailers);
     this.#finish();
-    if (!this.#stream.writableEnded) this.#stream.close(constants.NGHTTP2_CANCEL);
+    if (!this.#stream.writableEnded) this.#reset();
   }
 
-  #giveUp(error: Error): void {
-    this.#fail(error);
-    this.#stream.close(constants.NGHTTP2_CANCEL);
+  /** Resets the stream with CANCEL. `close` would first end the request's body, which would then look complete. */
+  #reset(): void {
+    addAbortSignal(AbortSignal.abort(), this.#stream);
   }
 
   #fail(error: Error): void {
@@ -203,11 +209,23 @@ class Http2Exchange implements OutgoingRequest {
   /** An upstream can respond before it has read the whole body. The rest is discarded. */
   #finish(): void {
     this.#sink = undefined;
-    if (this.#body instanceof Readable) this.#body.destroy();
+    if (this.#body instanceof Readable && !this.#stream.pending) this.#body.destroy();
   }
 }
 
-function withoutPseudo(headers: IncomingHttpHeaders): ReceivedHeaders {
-  const { ':status': _status, ...others } = headers;
-  return others as ReceivedHeaders;
+/**
+ * Calls `listener` when the peer ends its side of the stream. Node emits `end` after a reset with NO_ERROR too; the only difference is
+ * that it has then closed the stream before it pushes the end.
+ */
+function onEndStream(stream: ClientHttp2Stream, listener: () => void): void {
+  const push = stream.push.bind(stream);
+  stream.push = (chunk) => {
+    if (chunk === null && !stream.closed) listener();
+    return push(chunk);
+  };
+}
+
+function withoutPseudo(lines: readonly string[]): ReceivedHeaders {
+  const { ':status': _status, ...others } = headersByName(lines);
+  return others;
 }

@@ -7,6 +7,7 @@ import { TLSSocket } from 'node:tls';
 import { guardedLookup } from '@grapevine/shared/http/forbidden-target.ts';
 import type { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
 import type { HttpRequestOptions, OutgoingRequest, ResponseSink } from '@grapevine/shared/http-client/exchange.ts';
+import { delayWriteErrors } from '@grapevine/shared/http-client/write-errors.ts';
 import { createProxyMiddleware, type RequestHandler } from 'http-proxy-middleware';
 import type { Upstream } from './upstream.ts';
 
@@ -89,6 +90,7 @@ class ProxyExchange implements OutgoingRequest {
   readonly #body: HttpRequestOptions['body'];
   #sink: ResponseSink | undefined;
   #outgoing: ClientRequest | undefined = undefined;
+  #incomingResponse: IncomingMessage | undefined = undefined;
   /** Whether a connection is open, so that parts of the request may have been sent. */
   sent = false;
 
@@ -100,7 +102,10 @@ class ProxyExchange implements OutgoingRequest {
 
   onRequest(outgoing: ClientRequest): void {
     this.#outgoing = outgoing;
-    this.#awaitConnection(outgoing);
+    if (!outgoing.reusedSocket && outgoing.socket !== null) delayWriteErrors(outgoing.socket);
+    whenConnected(outgoing, () => {
+      this.sent = true;
+    });
     if (this.#sink === undefined) outgoing.destroy();
     // Node closes without a response or an error after a switch of protocols that the request did not ask for.
     outgoing.on('close', () => this.#closed());
@@ -113,6 +118,7 @@ class ProxyExchange implements OutgoingRequest {
       response.destroy();
       return;
     }
+    this.#incomingResponse = response;
     // `headers` has only the first line of some repeated headers.
     sink.started(response.statusCode ?? 0, response.headersDistinct, response);
     response.on('data', (chunk: Buffer) => this.#sink?.received(chunk));
@@ -125,12 +131,19 @@ class ProxyExchange implements OutgoingRequest {
   /** Sends the body. */
   pipeTo(outgoing: ClientRequest): void {
     const body = this.#body;
-    if (body instanceof Readable) body.on('error', (error) => this.failed(error)).pipe(outgoing);
-    else if (body === undefined) outgoing.end();
-    else outgoing.end(body);
+    if (body instanceof Readable) {
+      // Without a connection, the body stays unread for another attempt.
+      whenConnected(outgoing, () => body.pipe(outgoing));
+      return;
+    }
+    // With `end(body)`, Node would decode `Content-Disposition` as UTF-8.
+    if (body !== undefined) outgoing.write(body);
+    outgoing.end();
   }
 
   failed(error: Error): void {
+    // A response that has arrived completely no longer needs its connection.
+    if (this.#incomingResponse?.complete === true) return;
     this.#sink?.failed(error, this.sent);
     this.cancel();
   }
@@ -150,16 +163,14 @@ class ProxyExchange implements OutgoingRequest {
   /** An upstream can respond before it has read the whole body. The rest is discarded. */
   #finish(): void {
     this.#sink = undefined;
-    if (this.#body instanceof Readable) this.#body.destroy();
+    if (this.#body instanceof Readable && this.sent) this.#body.destroy();
   }
+}
 
-  #awaitConnection({ socket, reusedSocket }: ClientRequest): void {
-    if (reusedSocket || socket === null) this.sent = true;
-    else
-      socket.once(socket instanceof TLSSocket ? 'secureConnect' : 'connect', () => {
-        this.sent = true;
-      });
-  }
+/** For a request that has just got its socket. */
+function whenConnected({ socket, reusedSocket }: ClientRequest, listener: () => void): void {
+  if (reusedSocket || socket === null) listener();
+  else socket.once(socket instanceof TLSSocket ? 'secureConnect' : 'connect', listener);
 }
 
 /** Never connected, so that nothing the proxy does to the placeholders' socket has an effect. */
@@ -176,7 +187,7 @@ class PlaceholderRequest extends EventEmitter {
   readonly httpVersionMajor = 1;
   readonly method: string;
   readonly url: string;
-  readonly headers: Record<string, string> = {};
+  readonly headers: Record<string, string | string[]> = {};
 
   constructor({ method, path, headers, body }: HttpRequestOptions, exchange: ProxyExchange) {
     super();
@@ -185,7 +196,8 @@ class PlaceholderRequest extends EventEmitter {
     this.url = path;
     for (let index = 0; index < headers.length; index += 2) {
       const [name = '', value = ''] = [headers[index], headers[index + 1]];
-      this.headers[name] = this.headers[name] === undefined ? value : `${this.headers[name]}, ${value}`;
+      const before = this.headers[name];
+      this.headers[name] = before === undefined ? value : [before, value].flat();
     }
     if (typeof body === 'string' || Buffer.isBuffer(body))
       this.headers['content-length'] = String(Buffer.byteLength(body));

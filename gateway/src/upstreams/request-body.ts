@@ -39,6 +39,7 @@ export function readBody(request: EdgeRequest, maxBytes: number): RequestBody | 
       else reject(streamed.errored);
     };
     const onEnd = (): void => {
+      if (!request.complete) return;
       removeListeners();
       resolve(Buffer.concat(chunks));
     };
@@ -76,7 +77,7 @@ export class StreamedBody extends Readable {
     request.body.on('data', this.#onChunk);
     request.body.once('end', () => {
       // Otherwise what arrived before the failure would look like a complete body.
-      if (!this.destroyed) this.push(null);
+      if (!this.destroyed && request.complete) this.push(null);
     });
     request.body.once('close', () => {
       if (!request.complete) this.destroy(new ClientDisconnected('the client went away inside its body'));
@@ -86,6 +87,11 @@ export class StreamedBody extends Readable {
   /** Whether the client is idle; otherwise, the upstream does not read. */
   get waitsForClient(): boolean {
     return !this.#request.complete && !this.#request.body.isPaused();
+  }
+
+  /** Whether all of it is still there for another attempt. */
+  get isUnused(): boolean {
+    return !this.readableDidRead && !this.readableEnded && !this.destroyed;
   }
 
   /** Calls `listener` for each chunk from the client, instead of any earlier listener. */

@@ -51,9 +51,12 @@ test('other requests are retried only if they were not sent', () => {
   }
 });
 
-test('a streamed body is not retried', () => {
+test('a streamed body is retried only while it is unread and nothing was sent', () => {
   const request = Object.assign(new Readable({ read: () => {} }), { complete: true });
-  const body = new StreamedBody({ body: request, headers: {} } as never, [], 1);
+  const body = new StreamedBody({ body: request, headers: {} } as never, [Buffer.from('a')], 1);
+  assert.equal(retryTargetAfter(refused, options({ body })), 'any-instance');
+  assert.equal(retryTargetAfter(broke, options({ body })), 'none');
+  body.read();
   for (const outcome of [broke, refused, { status: 503 }])
     assert.equal(retryTargetAfter(outcome, options({ body })), 'none');
 });

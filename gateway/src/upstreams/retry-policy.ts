@@ -12,15 +12,16 @@ export type RetryTarget = 'none' | 'other-instance' | 'any-instance';
 
 /**
  * Returns where a failed request may be retried. Requests that never reached an instance always may. Others must be
- * idempotent, by their method or by an `Idempotency-Key`. A streamed body cannot be sent twice.
+ * idempotent, by their method or by an `Idempotency-Key`. A streamed body cannot be read twice.
  */
 export function retryTargetAfter(
   outcome: { readonly error: unknown } | { readonly status: number },
   options: ExchangeOptions,
 ): RetryTarget {
-  if (options.body instanceof StreamedBody) return 'none';
+  const { body } = options;
+  if (body instanceof StreamedBody && !body.isUnused) return 'none';
   if ('error' in outcome && outcome.error instanceof RequestNotSent) return outcome.error.retryTarget;
-  if (!isIdempotent(options)) return 'none';
+  if (body instanceof StreamedBody || !isIdempotent(options)) return 'none';
   if ('status' in outcome) return transientStatuses.has(outcome.status) ? 'other-instance' : 'none';
   const { code } = outcome.error as { readonly code?: unknown };
   // A broken connection says little about the process behind it, but a timeout does.

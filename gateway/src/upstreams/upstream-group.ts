@@ -6,6 +6,7 @@ import type { UpstreamResponse } from '../upstream-response.ts';
 import type { Exchange, TriedInstance } from './exchange.ts';
 import { ClientDisconnected, RequestNotSent } from './failures.ts';
 import { byPriority, chooseByWeight, type Rank, unranked } from './ranked-choice.ts';
+import { StreamedBody } from './request-body.ts';
 import { RetryBudget } from './retry-budget.ts';
 import { isIdempotent, type RetryTarget, retryTargetAfter } from './retry-policy.ts';
 import { breakerOpen, overloaded, type UpstreamInstance } from './upstream-instance.ts';
@@ -91,6 +92,8 @@ export class UpstreamGroup {
       }
       if (retryTarget === 'any-instance') await this.#backOff(exchange);
       if (exchange.cancelled) throw new ClientDisconnected('the client went away between two attempts');
+      const { body } = exchange.options;
+      if (body instanceof StreamedBody && body.errored !== null) throw body.errored;
     }
   }
 

@@ -9,11 +9,12 @@ import { HttpClient } from '@grapevine/shared/http-client/http-client.ts';
 import type { Release } from '@grapevine/shared/release.ts';
 import { outcomeOf } from '../rpc/grpc-status.ts';
 import type { UpstreamResponse } from '../upstream-response.ts';
-import type { AttemptOwner } from './attempt.ts';
+import type { AttemptedRequest, AttemptOwner } from './attempt.ts';
 import { Breaker, type BreakerOptions, type BreakerState, type BreakerWindow } from './breaker.ts';
+import { isErrorCausedByClient, isPacedByClient, isStatusCausedByClient } from './client-causes.ts';
 import { Ejection, type EjectionOptions } from './ejection.ts';
 import type { Exchange } from './exchange.ts';
-import { ClientDisconnected, RequestNotSent } from './failures.ts';
+import { RequestNotSent } from './failures.ts';
 import { Http2Upstream } from './http2-upstream.ts';
 import type { IdleTimeouts } from './idle-timeouts.ts';
 import { Latency } from './latency.ts';
@@ -148,28 +149,29 @@ export class UpstreamInstance implements AttemptOwner {
       this.#breaker.refuse(nowMs);
       return Promise.reject(breakerOpen(this.#options.breaker.resetMs));
     }
-    this.#breaker.start(nowMs, exchange.options.isLongPoll);
+    this.#breaker.start(nowMs, isPacedByClient(exchange.options));
     this.#inFlight++;
     const attempt = exchange.startAttempt(this, nowMs);
     attempt.outgoing = this.#engines[exchange.engine].send(exchange.requestAt(nowMs), attempt);
     return attempt.response;
   }
 
-  onResponse(response: UpstreamResponse, startedMs: number): void {
+  onResponse(response: UpstreamResponse, request: AttemptedRequest, startedMs: number): void {
     const nowMs = this.#clock.monotonicMs();
-    if (outcomeOf(response) >= 500 && !isPartialFailure(response)) {
-      this.#recordFailure(nowMs);
+    const status = outcomeOf(response);
+    if (status >= 500 && !isPartialFailure(response)) {
+      if (isStatusCausedByClient(status, request, nowMs)) this.#breaker.abandon();
+      else this.#recordFailure(nowMs);
       return;
     }
-    this.#latency.observe(nowMs - startedMs, nowMs);
+    if (!isPacedByClient(request)) this.#latency.observe(nowMs - startedMs, nowMs);
     this.#ejection.recordSuccess();
     this.#breaker.succeed(nowMs);
   }
 
-  onError(error: Error): void {
-    const nowMs = this.#clock.monotonicMs();
-    if (error instanceof ClientDisconnected) this.#breaker.abandon(nowMs);
-    else this.#recordFailure(nowMs);
+  onError(error: Error, request: AttemptedRequest): void {
+    if (isErrorCausedByClient(error, request)) this.#breaker.abandon();
+    else this.#recordFailure(this.#clock.monotonicMs());
     if (error instanceof RequestNotSent) this.host.refused();
   }
 

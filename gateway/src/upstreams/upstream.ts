@@ -11,7 +11,7 @@ export type Engine = 'dispatch' | 'proxy' | 'http2';
  * caching run with both that use HTTP/1.1.
  */
 export interface Upstream {
-  /** Destroying a streamed body does not affect the client's connection. */
+  /** Destroying a streamed body does not affect the client's connection. If the body fails, the caller cancels the request. */
   send(request: HttpRequestOptions, sink: ResponseSink): OutgoingRequest;
   /** Closes all connections, including those in use. */
   destroy(): void;

@@ -125,7 +125,7 @@ export class ClientRequest implements OutgoingRequest, ConnectionUser, ResponseL
     this.#upload?.stop();
     this.#upload = undefined;
     const { body } = this.#options;
-    if (body instanceof Readable) body.destroy();
+    if (body instanceof Readable && this.sent) body.destroy();
   }
 }
 

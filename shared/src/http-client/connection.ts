@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import { delayWriteErrors } from './write-errors.ts';
 
 /** What a connection reports to the request that uses it. */
 export interface ConnectionUser {
@@ -27,6 +28,7 @@ export class Connection {
   constructor(socket: Socket, owner: ConnectionOwner) {
     this.socket = socket;
     this.#owner = owner;
+    delayWriteErrors(socket);
     socket.on('data', this.#onData).on('end', this.#onEnd).on('error', this.#onError).on('close', this.#onClose);
   }
 

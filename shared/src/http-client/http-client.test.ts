@@ -229,7 +229,7 @@ test('says whether a failed request may have arrived', async (t) => {
   const unreachable = new HttpClient(`http://127.0.0.1:${await lastingPort()}`, { connect, clock: new ManualClock() });
   const body = new PassThrough();
   const refused = await ask(unreachable, { method: 'POST', body });
-  assert.deepEqual([refused.error.code, refused.sent, body.destroyed], ['ECONNREFUSED', false, true]);
+  assert.deepEqual([refused.error.code, refused.sent, body.destroyed], ['ECONNREFUSED', false, false]);
   for (const text of ['', 'HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\na', 'HTTP/1.1 101 x\r\nUpgrade: x\r\n\r\n']) {
     const { client } = await start(
       t,

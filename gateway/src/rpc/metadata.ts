@@ -1,0 +1,18 @@
+import type { IncomingHttpHeaders } from 'node:http';
+import { headersByName } from '../headers-by-name.ts';
+import type { EdgeRequest } from '../request-context.ts';
+
+/**
+ * Returns the headers of a call with a list for repeated metadata, which Node has joined. Binary values are also split where the client
+ * has joined them: the C core of gRPC closes its connection, which other callers share, when one contains a comma.
+ */
+export function withSeparateLines({ headers, rawHeaders }: EdgeRequest): IncomingHttpHeaders {
+  const separate = { ...headers };
+  for (const [name, lines] of Object.entries(headersByName(rawHeaders))) {
+    const joined = headers[name];
+    if (name === 'connection' || joined !== lines.join(', ')) continue;
+    if (name.endsWith('-bin')) separate[name] = joined.split(',').map((value) => value.trim());
+    else if (lines.length > 1) separate[name] = lines;
+  }
+  return separate;
+}
