@@ -129,6 +129,25 @@ tests:
               description: After that, others reject its connections.
               runbook_url: docs/runbooks.md#grapevinecertificateexpires
 
+  - name: an invalid file of keys raises an alert until it is corrected
+    interval: 1m
+    input_series:
+      - series: 'grapevine_gateway_credentials_stale{instance="a:9080",source="apiKeysFile"}'
+        values: '0x5 1x10 0x5'
+    alert_rule_test:
+      - alertname: GrapevineCredentialsStale
+        eval_time: 5m
+      - alertname: GrapevineCredentialsStale
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: 'a:9080', source: apiKeysFile }
+            exp_annotations:
+              summary: The gateway a:9080 cannot use apiKeysFile
+              description: Credentials that were removed or revoked since then stay valid.
+              runbook_url: docs/runbooks.md#grapevinecredentialsstale
+      - alertname: GrapevineCredentialsStale
+        eval_time: 20m
+
   - name: a node that stays behind raises an alert, the others do not
     interval: 15s
     input_series:

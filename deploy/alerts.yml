@@ -53,6 +53,16 @@ groups:
           summary: "The certificate {{ $labels.option }} of {{ $labels.service }} {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           description: "After that, others reject its connections."
           runbook_url: docs/runbooks.md#grapevinecertificateexpires
+      - alert: GrapevineCredentialsStale
+        expr: >-
+          max by (instance, source) (grapevine_gateway_credentials_stale) == 1
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The gateway {{ $labels.instance }} cannot use {{ $labels.source }}"
+          description: "Credentials that were removed or revoked since then stay valid."
+          runbook_url: docs/runbooks.md#grapevinecredentialsstale
       - alert: GrapevineNodeDown
         expr: >-
           up{job="grapevine-nodes"} == 0
