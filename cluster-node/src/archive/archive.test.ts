@@ -30,8 +30,9 @@ for (const [name, open] of Object.entries(engines)) {
       const second = await archive.get('a/1');
       assert.deepEqual(second.bytes, Uint8Array.of(1, 2));
       assert.equal(await archive.get('a/2'), undefined);
-      await archive.delete('a/1');
-      await archive.delete('a/1');
+      await assert.rejects(archive.delete('a/1', first), { code: 'ARCHIVE_UNAVAILABLE' });
+      await archive.delete('a/1', second);
+      await archive.purge('a/1');
       assert.equal(await archive.get('a/1'), undefined);
       await archive.put('a/1', Uint8Array.of(3), undefined);
       assert.deepEqual((await archive.get('a/1')).bytes, Uint8Array.of(3));
@@ -90,6 +91,34 @@ describe('Archive in NATS', () => {
     const unreachable = natsArchive({ servers: [`127.0.0.1:${await lastingPort()}`] });
     await assert.rejects(unreachable.get('a'), { code: 'ARCHIVE_UNAVAILABLE' });
     await unreachable.close();
+  });
+
+  test('connects again after its password was refused for a while', async (t) => {
+    await using other = await NatsServer.start('authorization { user: ada, password: right }');
+    let [password, attempts] = ['right', 0];
+    const credentials = () => {
+      attempts += 1;
+      return `ada:${password}`;
+    };
+    const archive = natsArchive({ servers: [other.address], credentials });
+    t.after(() => archive.close());
+    await archive.put('a', Uint8Array.of(1), undefined);
+    [password, attempts] = ['wrong', 0];
+    await other.kill();
+    await other.restart();
+    await until('the password is refused repeatedly', () => attempts > 3);
+    password = 'right';
+    assert.deepEqual((await until(() => archive.get('a'))).bytes, Uint8Array.of(1));
+  });
+
+  test('creates its bucket again when that was deleted', async (t) => {
+    const connection = await server.connect();
+    t.after(() => connection.close());
+    const archive = natsArchive({ bucket: 'deleted' });
+    t.after(() => archive.close());
+    await archive.put('a', Uint8Array.of(1), undefined);
+    await (await new Objm(connection).open('deleted')).destroy();
+    await until(() => archive.put('a', Uint8Array.of(2), undefined).then(() => true));
   });
 
   test('uses a password', async () => {

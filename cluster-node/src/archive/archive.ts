@@ -1,6 +1,7 @@
 /**
  * Stores objects outside the cluster. Nodes verify everything that they read from it, so it needs no trust. Every method rejects with
- * `ARCHIVE_UNAVAILABLE` if the archive does not respond in time or refuses the request; the same call can succeed later.
+ * `ARCHIVE_UNAVAILABLE` if the archive does not respond in time or refuses the request; the same call can succeed later. A write that rejects may have
+ * succeeded, or may still succeed.
  */
 export interface Archive {
   /**
@@ -8,10 +9,14 @@ export interface Archive {
    * another caller has changed it since.
    */
   put(name: string, bytes: Uint8Array, replaces: StoredObject | undefined): Promise<void>;
-  /** Returns an object; undefined if there is none. */
+  /** Returns an object; undefined if there is none. One whose content is lost has no bytes, and can be replaced. */
   get(name: string): Promise<StoredObject | undefined>;
-  /** Deletes an object. Does nothing if there is none. */
-  delete(name: string): Promise<void>;
+  /** Deletes the object that the caller has read. Rejects if another caller has changed it since. */
+  delete(name: string, read: StoredObject): Promise<void>;
+  /** Removes the orphans of one object. Writes in progress that they belong to can no longer succeed. May change the object's version. */
+  purge(name: string): Promise<void>;
+  /** Searches the whole archive for orphans, which takes long. Rejects when `stop` is aborted. */
+  orphans(stop: AbortSignal): AsyncIterable<Orphan>;
   close(): Promise<void>;
 }
 
@@ -19,6 +24,15 @@ export interface StoredObject {
   readonly bytes: Uint8Array;
   /** Changes whenever the object is replaced. */
   readonly version: number;
+}
+
+/** Content that belongs to no object: that of a replaced version, or of a write that has failed or is in progress. It may be incomplete. */
+export interface Orphan {
+  readonly bytes: Uint8Array;
+  /** When it was written, by the archive's clock. */
+  readonly writtenMs: number;
+  /** With the name of its object, this is as safe as `purge`. Without it, the caller must be sure that the write has ended. */
+  remove(name: string | undefined): Promise<void>;
 }
 
 /** Largest object in bytes. A larger one is not from a node, and reading it could use up the memory. */

@@ -16,6 +16,7 @@ import type { Archive } from './archive.ts';
 import { type ArchivedObject, blockEntries, blockStart, namesOfErased, objectsOf } from './blocks.ts';
 import { eraseFromObject, readStoredObject, storeObject } from './objects.ts';
 import { type OldBlock, OldBlocks } from './old-blocks.ts';
+import { removeOrphans } from './orphans.ts';
 import { readUploaded, writeUploaded } from './progress.ts';
 
 /** When bodies are removed from this node. */
@@ -51,6 +52,9 @@ const retryMs = 1_000;
 const erasePauseMs = 5_000;
 /** Time after which all logs are searched again for bodies that had to stay, in milliseconds. */
 const searchAgainMs = 10 * 60_000;
+/** Time between two searches for orphans, and after one that failed, in milliseconds. Each reads the descriptions of all objects. */
+const orphansMs = 24 * 3_600_000;
+const orphansRetryMs = 60_000;
 /** Time until the database shows removals, in milliseconds. It receives changes a quarter of a second after the journal. */
 const shownMs = 500;
 /**
@@ -77,10 +81,12 @@ interface Removable {
  * - It removes old bodies from the disk, after they were read back from the archive and verified. If the archive lacks any of them, this
  *   node stores them first, also those of other nodes' logs.
  * - It erases from the archive what was erased on this node. So every node cleans up what it has stored.
+ * - It removes what interrupted writes have left.
  */
 export class Archiver implements Stoppable {
   readonly name = 'archiver';
   readonly #task: BackgroundTask;
+  readonly #orphansTask: BackgroundTask;
   /** Counts since the start. */
   readonly counts = { uploads: 0, uploadedBytes: 0, removedBytes: 0, failures: 0 };
   readonly #parts: ArchiverParts;
@@ -104,15 +110,27 @@ export class Archiver implements Stoppable {
       activity: 'archiving',
       logger: parts.logger,
     });
+    this.#orphansTask = new BackgroundTask({
+      name: 'archive orphans',
+      everyMs: orphansMs,
+      retryMs: orphansRetryMs,
+      run: async (stop) => {
+        await removeOrphans({ ...parts, data: parts.store.flushed }, stop);
+        return undefined;
+      },
+      activity: 'removing orphans from the archive',
+      logger: parts.logger,
+    });
   }
 
   start(): void {
     this.#task.start();
+    this.#orphansTask.start(retryMs);
   }
 
   /** Waits for the blocks in progress. */
-  stop(): Promise<void> {
-    return this.#task.stop();
+  async stop(): Promise<void> {
+    await Promise.all([this.#task.stop(), this.#orphansTask.stop()]);
   }
 
   async #run(stop: AbortSignal): Promise<undefined> {

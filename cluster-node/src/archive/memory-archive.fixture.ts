@@ -1,4 +1,4 @@
-import type { Archive, StoredObject } from './archive.ts';
+import type { Archive, Orphan, StoredObject } from './archive.ts';
 import { archiveFailure } from './archive-failure.ts';
 
 /** An archive in memory, for tests. */
@@ -19,10 +19,18 @@ export class MemoryArchive implements Archive {
     return this.objects.get(name);
   }
 
-  async delete(name: string): Promise<void> {
+  async delete(name: string, read: StoredObject): Promise<void> {
     this.#requireUp();
+    if (this.objects.get(name)?.version !== read.version) throw archiveFailure(`${name} has changed`);
     this.objects.delete(name);
   }
+
+  async purge(): Promise<void> {
+    this.#requireUp();
+  }
+
+  /** Its writes are atomic, so it has none. */
+  async *orphans(): AsyncGenerator<Orphan> {}
 
   async close(): Promise<void> {}
 

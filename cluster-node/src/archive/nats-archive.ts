@@ -1,8 +1,8 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { ArchiveConfig } from '@grapevine/shared/config/schema.ts';
 import { definedOnly } from '@grapevine/shared/defined-only.ts';
-import { jetstream, jetstreamManager } from '@nats-io/jetstream';
-import { type ObjectStore, Objm, StorageType } from '@nats-io/obj';
+import { JetStreamApiCodes, JetStreamApiError, jetstream, jetstreamManager } from '@nats-io/jetstream';
+import { Objm, StorageType } from '@nats-io/obj';
 import {
   type Authenticator,
   connect,
@@ -10,9 +10,11 @@ import {
   type NatsConnection,
   usernamePasswordAuthenticator,
 } from '@nats-io/transport-node';
-import type { Archive, StoredObject } from './archive.ts';
+import type { Archive, Orphan, StoredObject } from './archive.ts';
 import { archiveFailure } from './archive-failure.ts';
-import { type NatsBucket, readNatsObject, writeNatsObject } from './nats-object.ts';
+import type { NatsBucket } from './nats-bucket.ts';
+import { deleteNatsObject, readNatsObject, writeNatsObject } from './nats-object.ts';
+import { findOrphans, purgeOrphansOf } from './nats-orphans.ts';
 
 export interface NatsOptions {
   /** Addresses of some servers of one NATS cluster, as `host:port`. */
@@ -37,11 +39,12 @@ const timeoutMs = 8_000;
 /** Time limit of one request to the servers. Reads are repeated after it. */
 const requestMs = 2_000;
 const retryMs = 250;
+/** Interval of pings, in milliseconds. After two without a response, the node connects to another server. */
+const pingMs = 2_500;
 
 interface Opened {
   readonly connection: NatsConnection;
   readonly bucket: NatsBucket;
-  readonly store: ObjectStore;
 }
 
 type Call<Result> = (opened: Opened, signal: AbortSignal) => Promise<Result>;
@@ -64,10 +67,18 @@ export class NatsArchive implements Archive {
     return this.#callRepeatedly(({ bucket }) => readNatsObject(bucket, name));
   }
 
-  async delete(name: string): Promise<void> {
-    await this.#call(async ({ store }) => {
-      const info = await store.info(name);
-      if (info !== null && !info.deleted) await store.delete(name);
+  delete(name: string, read: StoredObject): Promise<void> {
+    return this.#call(({ bucket }) => deleteNatsObject(bucket, name, read.version));
+  }
+
+  purge(name: string): Promise<void> {
+    return this.#callRepeatedly(({ bucket }) => purgeOrphansOf(bucket, name));
+  }
+
+  orphans(stop: AbortSignal): AsyncIterable<Orphan> {
+    return findOrphans((run) => {
+      stop.throwIfAborted();
+      return this.#callRepeatedly(({ bucket }) => run(bucket));
     });
   }
 
@@ -85,7 +96,7 @@ export class NatsArchive implements Archive {
         try {
           return await run(opened, signal);
         } catch (error) {
-          if (signal.aborted) throw error;
+          if (signal.aborted || isUnusable(opened, error)) throw error;
           await pause(retryMs);
         }
       }
@@ -104,11 +115,27 @@ export class NatsArchive implements Archive {
     if (signal.aborted) onAbort();
     signal.addEventListener('abort', onAbort, { once: true });
     try {
-      return await Promise.race([late, this.#open().then((opened) => run(opened, signal))]);
+      return await Promise.race([late, this.#run(run, signal)]);
     } catch (error) {
       throw archiveFailure(error instanceof Error ? error.message : String(error), error);
     } finally {
       signal.removeEventListener('abort', onAbort);
+    }
+  }
+
+  /** Leaves it to the next call to connect again if the connection is of no use any more. */
+  async #run<Result>(run: Call<Result>, signal: AbortSignal): Promise<Result> {
+    signal.throwIfAborted();
+    const opening = this.#open();
+    const opened = await opening;
+    try {
+      return await run(opened, signal);
+    } catch (error) {
+      if (this.#opened === opening && isUnusable(opened, error)) {
+        this.#opened = undefined;
+        await opened.connection.close();
+      }
+      throw error;
     }
   }
 
@@ -127,6 +154,9 @@ export class NatsArchive implements Archive {
       name: client,
       maxReconnectAttempts: -1,
       reconnectTimeWait: retryMs,
+      // The credentials may be corrected later.
+      ignoreAuthErrorAbort: true,
+      pingInterval: pingMs,
       timeout: requestMs,
       // They would take longer than small requests.
       noAsyncTraces: true,
@@ -137,14 +167,21 @@ export class NatsArchive implements Archive {
       // Without the check, which fails while the servers elect a leader.
       const manager = await jetstreamManager(connection, { timeout: requestMs, checkAPI: false });
       const client = jetstream(connection, { timeout: requestMs });
-      const store = await new Objm(client).create(bucket, { replicas, storage: StorageType.File });
+      await new Objm(client).create(bucket, { replicas, storage: StorageType.File });
       const maxMessageBytes = connection.info?.max_payload ?? Number.POSITIVE_INFINITY;
-      return { connection, bucket: { name: bucket, client, manager, maxMessageBytes }, store };
+      return { connection, bucket: { name: bucket, client, manager, maxMessageBytes } };
     } catch (error) {
       await connection.close();
       throw error;
     }
   }
+}
+
+/** Whether the library has given up, or the bucket has to be created again. */
+function isUnusable({ connection }: Opened, error: unknown): boolean {
+  return (
+    connection.isClosed() || (error instanceof JetStreamApiError && error.code === JetStreamApiCodes.StreamNotFound)
+  );
 }
 
 function authenticatorOf(credentials: string): Authenticator {

@@ -1,29 +1,24 @@
-/** Objects as all clients of NATS store them: a message for each chunk, and a message that describes the object. */
+/** Reads and changes the objects of a bucket. */
 import { createHash } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
-import { type JetStreamClient, type JetStreamManager, JsHeaders, type StoredMsg } from '@nats-io/jetstream';
-import { headers, nuid as nextId } from '@nats-io/transport-node';
+import type { StoredMsg } from '@nats-io/jetstream';
 import { z } from 'zod';
 import { maxObjectBytes, type StoredObject } from './archive.ts';
-
-/** A bucket, and how to reach it. */
-export interface NatsBucket {
-  readonly name: string;
-  readonly client: JetStreamClient;
-  readonly manager: JetStreamManager;
-  /** Bytes of the longest message that the servers accept. */
-  readonly maxMessageBytes: number;
-}
-
-/** What NATS stores about an object, as far as reading it needs it. */
-const descriptionSchema = z.object({
-  nuid: z.string(),
-  size: z.number().int().min(0),
-  chunks: z.number().int().min(0),
-  deleted: z.boolean().optional(),
-  metadata: z.record(z.string(), z.string()).nullish(),
-});
-type Description = z.infer<typeof descriptionSchema>;
+import {
+  chunkSubject,
+  type Description,
+  deletedDescription,
+  descriptionSchema,
+  descriptionSubject,
+  type NatsBucket,
+  newestDescription,
+  newNuid,
+  padded,
+  purgeChunks,
+  replacedKey,
+  streamOf,
+  writeDescription,
+} from './nats-bucket.ts';
 
 /** The name under which the metadata of an object has the places of its chunks, as JSON. Objects of other clients lack it. */
 const placesKey = 'grapevine-chunks';
@@ -47,8 +42,12 @@ export async function readNatsObject(bucket: NatsBucket, name: string): Promise<
   if (size > maxObjectBytes) throw new Error(`expected an object of at most ${maxObjectBytes} bytes, found ${size}`);
   const chunks = (await chunksAtPlaces(bucket, description)) ?? (await searchChunks(bucket, description));
   const length = chunks.reduce((sum, { data }) => sum + data.length, 0);
-  // The object was replaced meanwhile, or this server does not have all of it yet.
-  if (length !== size) throw new Error(`expected an object of ${size} bytes, found ${length}`);
+  if (length !== size) {
+    // Only the leader can tell lost chunks from those of an object that was replaced meanwhile.
+    if ((await newestDescription(bucket, name))?.seq !== found.seq)
+      throw new Error(`${name} was changed by another node`);
+    return { bytes: new Uint8Array(0), version: found.seq };
+  }
   const bytes = new Uint8Array(size);
   let at = 0;
   for (const { data } of chunks) {
@@ -66,50 +65,55 @@ export async function writeNatsObject(
   replaces: number | undefined,
   timeout: number,
 ): Promise<void> {
-  const { client } = bucket;
-  const found = await readDescription(bucket, name);
-  const present = found === null ? undefined : descriptionSchema.parse(found.json());
-  if ((present?.deleted === true ? undefined : found?.seq) !== replaces) {
-    throw new Error(`${name} was changed by another node`);
-  }
-  const nuid = nextId.next();
+  const { found, present } = await readUnchanged(bucket, name, replaces);
+  const nuid = newNuid(name);
   const chunkBytes = Math.min(usualChunkBytes, bucket.maxMessageBytes);
   const chunks = Array.from({ length: Math.ceil(bytes.length / chunkBytes) }, (_, i) =>
     bytes.subarray(i * chunkBytes, (i + 1) * chunkBytes),
   );
-  try {
-    const stored = await Promise.all(
-      chunks.map((chunk) => client.publish(chunkSubject(bucket, nuid), chunk, { timeout })),
-    );
-    const description = {
-      name,
-      bucket: bucket.name,
-      nuid,
-      size: bytes.length,
-      chunks: chunks.length,
-      mtime: new Date().toISOString(),
-      digest: `SHA-256=${padded(createHash('sha256').update(bytes).digest('base64url'))}`,
-      deleted: false,
-      options: { max_chunk_size: chunkBytes },
-      metadata: { [placesKey]: JSON.stringify(stored.map(({ seq }) => seq)) },
-    };
-    const replacing = headers();
-    replacing.set(JsHeaders.RollupHdr, JsHeaders.RollupValueSubject);
-    await client.publish(descriptionSubject(bucket, name), JSON.stringify(description), {
-      timeout,
-      headers: replacing,
-      expect: { lastSubjectSequence: found?.seq ?? 0 },
-    });
-  } catch (error) {
-    await purgeChunks(bucket, nuid);
+  const stored = await Promise.all(
+    chunks.map((chunk) => bucket.client.publish(chunkSubject(bucket, nuid), chunk, { timeout })),
+  ).catch(async (error: unknown) => {
+    // Safe only here: once the description is sent, NATS may store it without a confirmation.
+    await purgeChunks(bucket, nuid).catch(() => undefined);
     throw error;
-  }
+  });
+  const description = {
+    nuid,
+    size: bytes.length,
+    chunks: chunks.length,
+    digest: `SHA-256=${padded(createHash('sha256').update(bytes).digest('base64url'))}`,
+    deleted: false,
+    options: { max_chunk_size: chunkBytes },
+    metadata: {
+      [placesKey]: JSON.stringify(stored.map(({ seq }) => seq)),
+      ...(present === undefined ? {} : { [replacedKey]: present.nuid }),
+    },
+  };
+  await writeDescription(bucket, name, description, found);
   if (present !== undefined) await purgeChunks(bucket, present.nuid);
 }
 
-async function purgeChunks(bucket: NatsBucket, nuid: string): Promise<void> {
-  // If that fails, they only take space.
-  await bucket.manager.streams.purge(streamOf(bucket), { filter: chunkSubject(bucket, nuid) }).catch(() => undefined);
+/** Deletes an object. Rejects if another client has changed it since `version`. */
+export async function deleteNatsObject(bucket: NatsBucket, name: string, version: number): Promise<void> {
+  const { found, present } = await readUnchanged(bucket, name, version);
+  if (present === undefined) return;
+  await writeDescription(bucket, name, deletedDescription(present.nuid), found);
+  await purgeChunks(bucket, present.nuid);
+}
+
+/** Reads a description. Throws if the object does not have this version. */
+async function readUnchanged(
+  bucket: NatsBucket,
+  name: string,
+  version: number | undefined,
+): Promise<{ readonly found: StoredMsg | null; readonly present: Description | undefined }> {
+  const found = await readDescription(bucket, name);
+  const present = found === null ? undefined : descriptionSchema.parse(found.json());
+  if ((present?.deleted === true ? undefined : found?.seq) !== version) {
+    throw new Error(`${name} was changed by another node`);
+  }
+  return { found, present };
 }
 
 /** Reads all chunks at once; undefined if some are not where the object was stored, for example after it was copied. */
@@ -123,12 +127,13 @@ async function chunksAtPlaces(bucket: NatsBucket, { nuid, metadata }: Descriptio
   return chunks.length === places.length ? chunks.filter((chunk) => chunk !== null) : undefined;
 }
 
-async function searchChunks(bucket: NatsBucket, { nuid, size, chunks }: Description): Promise<StoredMsg[]> {
+/** Reads chunks one by one from the leader, which has all that exist. */
+export async function searchChunks(bucket: NatsBucket, { nuid, size, chunks }: Description): Promise<StoredMsg[]> {
   const found: StoredMsg[] = [];
   let length = 0;
   for (let seq = 1; found.length < chunks && length <= size; ) {
     const query = { seq, next_by_subj: chunkSubject(bucket, nuid) };
-    const chunk = await bucket.manager.direct.getMessage(streamOf(bucket), query);
+    const chunk = await bucket.manager.streams.getMessage(streamOf(bucket), query);
     if (chunk === null) break;
     found.push(chunk);
     length += chunk.data.length;
@@ -139,29 +144,11 @@ async function searchChunks(bucket: NatsBucket, { nuid, size, chunks }: Descript
 
 /** Only the leader is sure to have the newest version. */
 async function readDescription(bucket: NatsBucket, name: string): Promise<StoredMsg | null> {
-  const { streams, direct } = bucket.manager;
   const query = { last_by_subj: descriptionSubject(bucket, name) };
-  const newest = streams.getMessage(streamOf(bucket), query);
+  const newest = newestDescription(bucket, name);
   newest.catch(() => {
     // Handled below, or another server has responded.
   });
   const isLate = await Promise.race([newest.then(() => false), pause(leaderMs, true)]);
-  return isLate ? direct.getMessage(streamOf(bucket), query) : newest;
-}
-
-function streamOf({ name }: NatsBucket): string {
-  return `OBJ_${name}`;
-}
-
-function chunkSubject(bucket: NatsBucket, nuid: string): string {
-  return `$O.${bucket.name}.C.${nuid}`;
-}
-
-function descriptionSubject(bucket: NatsBucket, name: string): string {
-  return `$O.${bucket.name}.M.${padded(Buffer.from(name).toString('base64url'))}`;
-}
-
-/** Clients of NATS use base64url with padding. */
-function padded(text: string): string {
-  return text.padEnd(Math.ceil(text.length / 4) * 4, '=');
+  return isLate ? bucket.manager.direct.getMessage(streamOf(bucket), query) : newest;
 }

@@ -12,7 +12,7 @@ import type { ArchivedObject } from './blocks.ts';
 export type Segments = ReadonlyMap<number, Segment>;
 
 /** Decodes an object. Throws `ARCHIVE_UNAVAILABLE` if its bytes are not segments. */
-export function decodeObject(name: string, { bytes }: StoredObject): Segments {
+export function decodeObject(name: string, { bytes }: Pick<StoredObject, 'bytes'>): Segments {
   try {
     const segments = decodeFrames(bytes).map(decodeSegment);
     return new Map(segments.map((segment) => [segment.firstSeq, segment]));
@@ -48,7 +48,8 @@ export async function storeObject(archive: Archive, object: ArchivedObject, hash
     await archive.put(name, bytes, found);
     return bytes.length;
   } catch (failure) {
-    // Another node may have stored the object at the same time. Any other failure is one.
+    await archive.purge(name);
+    // The write may have succeeded, or another node may have stored the object at the same time.
     if (hasAll(readable(name, await archive.get(name)), segments)) return 0;
     throw failure;
   }
@@ -86,13 +87,15 @@ function isSame(a: Uint8Array, b: Uint8Array): boolean {
   return Buffer.compare(a, b) === 0;
 }
 
-/** Removes the bodies of entries from an object, and the object if no others are left. */
+/** Removes the bodies of entries from an object, and the object if no others are left. When this resolves, no orphan of it has them either. */
 export async function eraseFromObject(
   archive: Archive,
   name: string,
   seqs: ReadonlySet<number>,
   leafOf: (seq: number) => Uint8Array,
 ): Promise<void> {
+  // First, so that no earlier write can bring the bodies back after the read.
+  await archive.purge(name);
   const found = await archive.get(name);
   if (found === undefined) return;
   const present = [...decodeObject(name, found).values()];
@@ -106,12 +109,12 @@ export async function eraseFromObject(
         isErased(segment, i, record) ? { kind: 'erased', leafHash: leafOf(segment.firstSeq + i) } : record,
     ),
   }));
-  if (left.every(({ records }) => records.every(({ kind }) => kind !== 'entry'))) await archive.delete(name);
+  if (left.every(({ records }) => records.every(({ kind }) => kind !== 'entry'))) await archive.delete(name, found);
   else await archive.put(name, encodeFrames(left.map(encodeSegment)), found);
 }
 
 /** A missing or damaged object counts as empty, so that it is replaced. */
-function readable(name: string, found: StoredObject | undefined): Segments {
+export function readable(name: string, found: Pick<StoredObject, 'bytes'> | undefined): Segments {
   try {
     return found === undefined ? new Map() : decodeObject(name, found);
   } catch {
