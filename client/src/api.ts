@@ -108,7 +108,8 @@ export class Api {
         return result;
       } catch (error) {
         if (!(error instanceof GrapevineError && error.retryable)) throw error;
-        this.connection.fails(this, error);
+        // Such a read only waits for its messages, while other calls work.
+        if (error.code !== 'NOT_YET') this.connection.fails(this, error);
         const waitMs = pauseMs(attempt, error);
         if (Date.now() + waitMs > lastRetryMs) throw error;
         onRetry?.(error);

@@ -50,7 +50,7 @@ function start(context) {
 }
 
 test('after a message was lost, one read says so and all others succeed', async (context) => {
-  const { server, client, pass } = start(context);
+  const { server, client, reported, pass } = start(context);
   await client.publish('clicks', 'only on a lost disk');
   const erased = client.erasures('news').next();
   await pass(1);
@@ -65,6 +65,7 @@ test('after a message was lost, one read says so and all others succeed', async 
   const read = client.messages('news');
   await pass(60);
   await assert.doesNotReject(read, 'also if a subscription still has it in its token');
+  assert.deepEqual(reported, [], 'the connection has worked all the time');
 });
 
 test('a client recovers from a lost message although each read is aborted early', async (context) => {
