@@ -20,6 +20,7 @@ import { requestIdOf, sendProblem } from '@grapevine/shared/http/problem-handler
 import { deadlineOf } from '@grapevine/shared/http/time-left.ts';
 import type { IdentityVerifier } from '@grapevine/shared/identity/identity.ts';
 import { verifyGateway } from '@grapevine/shared/identity/verify-gateway.ts';
+import { withGrpcWebText } from './grpc-web-text.ts';
 import { joinChunks } from './join-chunks.ts';
 import { MessageRuns } from './message-runs.ts';
 import { presentErrors } from './present-errors.ts';
@@ -106,17 +107,19 @@ export function rpcHandler(options: RpcHandlerOptions): (request: IncomingMessag
     requests.set(call, request);
     options.observe(path.slice(1), call, request, response);
     const values = createContextValues().set(callKey, call);
+    const respond = withGrpcWebText(async (received) => {
+      const requestBody = options.readInRuns.has(handler.method)
+        ? { body: runs.firstOfRequests(received.body as AsyncIterable<Uint8Array>, options.maxRequestBytes) }
+        : {};
+      const result = await handler({ ...received, ...requestBody });
+      if (result.status >= 400 && result.body === undefined) throw unsuitable(request, handler);
+      const { body } = result;
+      const isStream = body !== undefined && handler.method.methodKind !== 'unary';
+      const status = result.status >= 400 ? statusOf(call, result.status) : result.status;
+      return { ...result, status, ...(isStream ? { body: joinChunks(runs.withFollowing(body)) } : {}) };
+    });
     const received = universalRequestFromNodeRequest(request, response, undefined, values);
-    const requestBody = options.readInRuns.has(handler.method)
-      ? { body: runs.firstOfRequests(received.body as AsyncIterable<Uint8Array>, options.maxRequestBytes) }
-      : {};
-    const result = await handler({ ...received, ...requestBody });
-    if (result.status >= 400 && result.body === undefined) throw unsuitable(request, handler);
-    const { body } = result;
-    const isStream = body !== undefined && handler.method.methodKind !== 'unary';
-    const status = result.status >= 400 ? statusOf(call, result.status) : result.status;
-    const answer = { ...result, status, ...(isStream ? { body: joinChunks(runs.withFollowing(body)) } : {}) };
-    await universalResponseToNodeResponse(answer, response);
+    await universalResponseToNodeResponse(await respond(received), response);
   };
 
   return (request, response) => {
