@@ -9,7 +9,7 @@ import type { RecentMessages } from './recent-messages.ts';
 
 export interface JobMessagesParts {
   readonly node: Pick<QueueNode, 'bodies' | 'suspect'>;
-  readonly views: Pick<Views, 'entry'>;
+  readonly views: Pick<Views, 'entry' | 'hasEnded'>;
   /** Messages that need not be read from the disk. */
   readonly recent: Pick<RecentMessages, 'take'>;
 }
