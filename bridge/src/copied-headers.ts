@@ -1,31 +1,43 @@
 import type { Job } from '@grapevine/client/connect.ts';
-import { groupHeader, jobKeyHeader, runHeader, timeHeaders } from '@grapevine/shared/contracts/queue-headers.ts';
+import {
+  groupHeader,
+  jobAuthorHeader,
+  jobKeyHeader,
+  runHeader,
+  timeHeaders,
+} from '@grapevine/shared/contracts/queue-headers.ts';
 import { encodingHeader } from './message-body.ts';
 import { pathHeader } from './path.ts';
 
-const names = {
+/** The headers in which a copy describes its original. */
+export const copyHeaders = {
   id: 'grapevine-id',
   contentType: 'content-type',
   topic: 'grapevine-topic',
   author: 'grapevine-author',
   key: 'grapevine-key',
+  /** NATS: the subject with which the copy was published. */
+  subject: 'grapevine-subject',
+  /** NATS: `digestOf` the original. */
+  digest: 'grapevine-digest',
   /** JSON with what other systems cannot hold in a header. */
   others: 'grapevine-others',
 } as const;
 
 type Headers = Readonly<Record<string, string>>;
 
-/** What `names.others` contains. */
+/** What `copyHeaders.others` contains. */
 interface Others {
   readonly key?: string;
   readonly headers?: Headers;
 }
 
-const reserved: ReadonlySet<string> = new Set([...Object.values(names), pathHeader]);
+const reserved: ReadonlySet<string> = new Set([...Object.values(copyHeaders), pathHeader]);
 /** They say when and to whom queues deliver the message itself, or are replaced. */
 const dropped: ReadonlySet<string> = new Set([
   ...timeHeaders,
   groupHeader,
+  jobAuthorHeader,
   jobKeyHeader,
   runHeader,
   encodingHeader,
@@ -47,13 +59,13 @@ export function headersOfCopy(
   };
   return {
     ...Object.fromEntries(own.filter(isHeader)),
-    [names.id]: id,
-    [names.contentType]: contentType,
-    [names.topic]: topic,
+    [copyHeaders.id]: id,
+    [copyHeaders.contentType]: contentType,
+    [copyHeaders.topic]: topic,
     [pathHeader]: path.join(' '),
-    ...(isPlain(author) ? { [names.author]: author } : {}),
-    ...(key !== undefined && isPlain(key) ? { [names.key]: key } : {}),
-    ...(Object.keys(others).length === 0 ? {} : { [names.others]: JSON.stringify(others) }),
+    ...(isPlain(author) ? { [copyHeaders.author]: author } : {}),
+    ...(key !== undefined && isPlain(key) ? { [copyHeaders.key]: key } : {}),
+    ...(Object.keys(others).length === 0 ? {} : { [copyHeaders.others]: JSON.stringify(others) }),
   };
 }
 
@@ -66,8 +78,8 @@ export interface CopiedParts {
 
 /** The reverse of `headersOfCopy`. Other programs need none of its headers. */
 export function partsInHeaders(copied: Headers): CopiedParts {
-  const { [names.contentType]: contentType, [names.key]: plainKey } = copied;
-  const others = othersIn(copied[names.others]);
+  const { [copyHeaders.contentType]: contentType, [copyHeaders.key]: plainKey } = copied;
+  const others = othersIn(copied[copyHeaders.others]);
   const key = others.key ?? plainKey;
   const own = Object.entries(copied).filter(([name]) => !reserved.has(name));
   return {
@@ -81,7 +93,10 @@ export function partsInHeaders(copied: Headers): CopiedParts {
 function othersIn(text = '{}'): Others {
   try {
     const { key, headers } = Object(JSON.parse(text)) as Others;
-    return { ...(typeof key === 'string' ? { key } : {}), headers: typeof headers === 'object' ? headers : {} };
+    const texts = Object.entries(typeof headers === 'object' ? { ...headers } : {}).filter(
+      ([, value]) => typeof value === 'string',
+    );
+    return { ...(typeof key === 'string' ? { key } : {}), headers: Object.fromEntries(texts) };
   } catch {
     return {};
   }

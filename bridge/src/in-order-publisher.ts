@@ -1,16 +1,19 @@
-import { type Grapevine, GrapevineError, type Publication, type PublishResult } from '@grapevine/client/connect.ts';
-import { limits } from '@grapevine/shared/contracts/limits.ts';
-import { deadLetterHeaders, deadLetterTopic } from '@grapevine/shared/contracts/queue-headers.ts';
+import { type Grapevine, GrapevineError, type Publication } from '@grapevine/client/connect.ts';
+import type { IncomingConfig } from '@grapevine/shared/config/schema.ts';
 import type { Logger } from 'pino';
+import { deadLetterForms } from './dead-letter.ts';
+import type { Draft } from './incoming-drafts.ts';
 
 /** Messages in one request: the API's limit. */
 const maxRequestItems = 100;
-/** Characters of bodies in one request: with escapes and other fields well below the API's limit of 2 MiB. */
-const maxRequestLength = 256 * 1024;
+/** Bytes of JSON in a request with several messages: well below the API's limit of 2 MiB. */
+const maxRequestBytes = 512 * 1024;
 /** Requests at the same time. More of them hide the time that each one takes; a node stores them together. */
 const lanes = 4;
+/** Reasons for which a whole request can be refused because of one message in it. */
+const causedByContent: readonly string[] = ['PAYLOAD_TOO_LARGE', 'INVALID_ARGUMENT', 'FORBIDDEN'];
 /** Reasons that lie in the configuration, not in the message. */
-const notItsFault: readonly string[] = ['FORBIDDEN', 'UNAUTHENTICATED', 'REVOKED'];
+const causedByCredentials: readonly string[] = ['UNAUTHENTICATED', 'REVOKED'];
 
 /**
  * Publishes the messages of an incoming route. Those with the same key go in one request after the other, so that they keep their order,
@@ -18,14 +21,19 @@ const notItsFault: readonly string[] = ['FORBIDDEN', 'UNAUTHENTICATED', 'REVOKED
  */
 export class InOrderPublisher {
   readonly #route: string;
-  readonly #acks: number;
+  readonly #config: Pick<IncomingConfig, 'acks' | 'topic'>;
   readonly #grapevine: Pick<Grapevine, 'publishAll'>;
   readonly #log: Logger;
 
-  /** `route`: the name of its topics, `bridge/NAME`. `acks`: nodes that must have each message on disk. */
-  constructor(route: string, acks: number, grapevine: Pick<Grapevine, 'publishAll'>, log: Logger) {
+  /** `route`: the name of its topics, `bridge/NAME`. */
+  constructor(
+    route: string,
+    config: Pick<IncomingConfig, 'acks' | 'topic'>,
+    grapevine: Pick<Grapevine, 'publishAll'>,
+    log: Logger,
+  ) {
     this.#route = route;
-    this.#acks = acks;
+    this.#config = config;
     this.#grapevine = grapevine;
     this.#log = log;
   }
@@ -34,79 +42,84 @@ export class InOrderPublisher {
    * Returns how many messages were rejected. These are in the dead-letter topic, with the reason. Throws if the cluster accepts nothing at
    * present, or not from this bridge; repeating the call stores nothing twice.
    */
-  async publish(messages: readonly Publication[], signal: AbortSignal): Promise<number> {
-    const rejected = await Promise.all(lanesOf(messages).map((lane) => this.#publishInOrder(lane, signal)));
-    return rejected.reduce((sum, count) => sum + count, 0);
+  async publish(drafts: readonly Draft[], signal: AbortSignal): Promise<number> {
+    for (const draft of drafts) if (draft.defect !== undefined) await this.#bury(draft, draft.defect, signal);
+    const intact = drafts.filter(({ defect }) => defect === undefined);
+    const rejected = await Promise.all(lanesOf(intact).map((lane) => this.#publishInOrder(lane, signal)));
+    return rejected.reduce((sum, count) => sum + count, drafts.length - intact.length);
   }
 
-  async #publishInOrder(messages: readonly Publication[], signal: AbortSignal): Promise<number> {
+  async #publishInOrder(drafts: readonly Draft[], signal: AbortSignal): Promise<number> {
     let rejected = 0;
-    for (const request of requestsOf(messages)) {
-      const results = await this.#publishAll(request, signal);
-      const letters = results.flatMap(({ error }, i) => {
-        const message = request[i];
-        if (error === undefined || message === undefined) return [];
-        if (error.retryable || notItsFault.includes(error.code)) throw error;
-        return [this.#deadLetter(message, error)];
-      });
-      if (letters.length > 0) await this.#bury(letters, signal);
-      rejected += letters.length;
+    for (const request of requestsOf(drafts)) {
+      const publications = request.map(({ publication }) => publication);
+      const refusals = await this.#refusalsOf(publications, signal);
+      for (const [i, draft] of request.entries()) {
+        const refusal = refusals[i];
+        if (refusal === undefined) continue;
+        if (this.#lacksPermission(refusal)) throw refusal;
+        await this.#bury(draft, refusal.message, signal);
+        rejected += 1;
+      }
     }
     return rejected;
   }
 
-  /** A message that is too large for a request is alone in it. */
-  async #publishAll(request: readonly Publication[], signal: AbortSignal): Promise<readonly PublishResult[]> {
+  /** If subjects choose the topic, one message can name a topic that the bridge is not meant to write. */
+  #lacksPermission({ code }: GrapevineError): boolean {
+    return code === 'FORBIDDEN' && !this.#config.topic.includes('{subject}');
+  }
+
+  /** Publishes messages, and returns for each why it was refused for good, or undefined. Throws for all other failures. */
+  async #refusalsOf(messages: readonly Publication[], signal: AbortSignal): Promise<(GrapevineError | undefined)[]> {
+    let refusals: (GrapevineError | undefined)[] = [];
     try {
-      return await this.#grapevine.publishAll(request, { acks: this.#acks, signal });
+      const results = await this.#grapevine.publishAll(messages, { acks: this.#config.acks, signal });
+      refusals = results.map(({ error }) => error);
     } catch (error) {
-      const isTooLarge = error instanceof GrapevineError && error.code === 'PAYLOAD_TOO_LARGE' && request.length === 1;
-      if (isTooLarge) return [{ error }];
-      throw error;
+      if (!(error instanceof GrapevineError && causedByContent.includes(error.code))) throw error;
+      if (messages.length === 1) return [error];
+      for (const message of messages) refusals.push(...(await this.#refusalsOf([message], signal)));
     }
+    const failure = refusals.find((error) => error && (error.retryable || causedByCredentials.includes(error.code)));
+    if (failure !== undefined) throw failure;
+    return refusals;
   }
 
-  async #bury(letters: readonly Publication[], signal: AbortSignal): Promise<void> {
-    for (const { error } of await this.#grapevine.publishAll(letters, { signal })) if (error !== undefined) throw error;
-  }
-
-  #deadLetter({ topic, body, idempotencyKey }: Publication, error: GrapevineError): Publication {
-    const reason = error.message.slice(0, limits.failureReason);
-    this.#log.error({ topic, reason, code: error.code }, 'the cluster cannot hold a message; it is a dead letter');
-    const { group, topic: topicName, reason: reasonName, attempts } = deadLetterHeaders;
-    return {
-      topic: deadLetterTopic(this.#route),
-      // The source still has a body that is too large.
-      body: error.code === 'PAYLOAD_TOO_LARGE' ? '' : body,
-      headers: { [group]: this.#route, [topicName]: topic.slice(0, 200), [reasonName]: reason, [attempts]: '1' },
-      idempotencyKey: `${idempotencyKey}:dead`,
-    };
+  async #bury(draft: Draft, reason: string, signal: AbortSignal): Promise<void> {
+    let refusal: GrapevineError | undefined;
+    for (const letter of deadLetterForms(this.#route, draft, reason)) {
+      [refusal] = await this.#refusalsOf([letter], signal);
+      if (refusal === undefined) break;
+    }
+    if (refusal !== undefined) throw refusal;
+    this.#log.error({ origin: draft.origin, reason }, 'the cluster cannot hold a message; it is a dead letter');
   }
 }
 
 /** Divides messages so that all with the same key are in one list. */
-function lanesOf(messages: readonly Publication[]): readonly (readonly Publication[])[] {
-  const all = Array.from({ length: lanes }, (): Publication[] => []);
-  const laneOf = new Map<string | undefined, Publication[] | undefined>();
-  for (const message of messages) {
-    const { key } = message;
+function lanesOf(drafts: readonly Draft[]): readonly (readonly Draft[])[] {
+  const all = Array.from({ length: lanes }, (): Draft[] => []);
+  const laneOf = new Map<string | undefined, Draft[] | undefined>();
+  for (const draft of drafts) {
+    const { key } = draft.publication;
     if (!laneOf.has(key)) laneOf.set(key, all[laneOf.size % lanes]);
-    laneOf.get(key)?.push(message);
+    laneOf.get(key)?.push(draft);
   }
   return all;
 }
 
-function* requestsOf(messages: readonly Publication[]): Generator<readonly Publication[]> {
-  let request: Publication[] = [];
-  let length = 0;
-  for (const message of messages) {
-    const size = String(message.body).length;
-    if (request.length === maxRequestItems || (request.length > 0 && length + size > maxRequestLength)) {
+function* requestsOf(drafts: readonly Draft[]): Generator<readonly Draft[]> {
+  let request: Draft[] = [];
+  let bytes = 0;
+  for (const draft of drafts) {
+    const size = Buffer.byteLength(JSON.stringify(draft.publication));
+    if (request.length === maxRequestItems || (request.length > 0 && bytes + size > maxRequestBytes)) {
       yield request;
-      [request, length] = [[], 0];
+      [request, bytes] = [[], 0];
     }
-    request.push(message);
-    length += size;
+    request.push(draft);
+    bytes += size;
   }
   if (request.length > 0) yield request;
 }

@@ -1,9 +1,22 @@
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
 import type { Publication } from '@grapevine/client/connect.ts';
 import { partsInHeaders } from './copied-headers.ts';
 import { textOf } from './message-body.ts';
 import { pathHeader, placeOfTopic, placesIn } from './path.ts';
+import type { Progress } from './saved-position.ts';
 import type { SourceMessage } from './source.ts';
+
+/** A message of a source as it is published. */
+export interface Draft {
+  readonly publication: Publication & { readonly body: string };
+  /** The place and the position at which the source has it. */
+  readonly origin: string;
+  /** Why it must not be published. */
+  readonly defect: string | undefined;
+}
+
+/** The topics in which routes keep their positions. */
+const ownTopics = 'bridge/';
 
 /** Turns the messages of a source into those that are published. */
 export class IncomingDrafts {
@@ -11,37 +24,41 @@ export class IncomingDrafts {
   readonly #topic: string;
   readonly #cluster: string;
   readonly #keyPrefix: string;
+  readonly #hasMarkedKeys: boolean;
 
   /** `topic`: may contain `{subject}`. */
-  constructor(place: string, topic: string, cluster: string) {
+  constructor({ place, keyPlace, hasMarkedKeys }: Progress, topic: string, cluster: string) {
     this.#place = place;
     this.#topic = topic;
     this.#cluster = cluster;
     // Two routes can copy the same messages to different topics. A hash, because a name can be longer than a key.
-    this.#keyPrefix = createHash('sha256')
-      .update(JSON.stringify([place, topic]))
-      .digest('hex')
-      .slice(0, 32);
+    this.#keyPrefix = hash('sha256', JSON.stringify([keyPlace, topic])).slice(0, 32);
+    this.#hasMarkedKeys = hasMarkedKeys;
   }
 
   /** Leaves out messages that were in their topic before. */
-  draftsOf(messages: readonly SourceMessage[]): Publication[] {
+  draftsOf(messages: readonly SourceMessage[]): Draft[] {
     return messages.flatMap((message) => {
-      const topic = this.#topic.replaceAll('{subject}', message.subject.replaceAll('.', '/'));
+      const topic = this.#topic.replaceAll('{subject}', () => message.subject.replaceAll('.', '/'));
       const path = placesIn(message.headers);
       return path.includes(placeOfTopic(this.#cluster, topic)) ? [] : [this.#draftOf(message, topic, path)];
     });
   }
 
-  #draftOf({ position, headers, body }: SourceMessage, topic: string, path: readonly string[]): Publication {
+  #draftOf({ position, mark, headers, body, defect }: SourceMessage, topic: string, path: readonly string[]): Draft {
     const { text, headers: encoding } = textOf(body);
     const { headers: own, ...parts } = partsInHeaders(headers);
+    const isOwnTopic = topic.startsWith(ownTopics) && !this.#topic.startsWith(ownTopics);
     return {
-      ...parts,
-      topic,
-      body: text,
-      headers: { ...own, ...encoding, [pathHeader]: [...path, this.#place].join(' ') },
-      idempotencyKey: `${this.#keyPrefix}:${position}`,
+      publication: {
+        ...parts,
+        topic,
+        body: text,
+        headers: { ...own, ...encoding, [pathHeader]: [...path, this.#place].join(' ') },
+        idempotencyKey: `${this.#keyPrefix}:${position}${this.#hasMarkedKeys ? `@${mark}` : ''}`,
+      },
+      origin: `${this.#place} ${position}`,
+      defect: isOwnTopic ? `its subject names a topic of the bridge itself (${ownTopics}*)` : defect,
     };
   }
 }

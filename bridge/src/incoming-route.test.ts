@@ -1,52 +1,19 @@
 import assert from 'node:assert/strict';
+import { hash } from 'node:crypto';
 import { after, test } from 'node:test';
-import { GrapevineError, type Message, type Publication } from '@grapevine/client/connect.ts';
-import { systemClock } from '@grapevine/shared/clock.ts';
-import { SeededRandom } from '@grapevine/shared/random.ts';
-import { recordingLog } from '@grapevine/test/fixtures/recording-log.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
-import { Registry } from 'prom-client';
-import { IncomingRoute } from './incoming-route.ts';
-import { RouteMetrics } from './route-metrics.ts';
+import type { IncomingRoute } from './incoming-route.ts';
+import { MemoryCluster } from './memory-cluster.fixture.ts';
 import type { Source, SourceMessage, Start } from './source.ts';
 
 const routes: IncomingRoute[] = [];
 after(() => Promise.all(routes.map((route) => route.stop())));
 
-/** Publishes in memory, once for each idempotency key. Refuses the text `refused`, but not as a dead letter. */
-class MemoryCluster {
-  readonly stored = new Map<string, Publication>();
-
-  in(topic: string): Publication[] {
-    return [...this.stored.values()].filter((one) => one.topic === topic);
-  }
-
-  async publishAll(messages: readonly Publication[]) {
-    return messages.map((message) => {
-      if (message.body === 'refused' && !message.topic.endsWith('.dead'))
-        return { error: new GrapevineError('SCHEMA_MISMATCH', 'not an order') };
-      const id = message.idempotencyKey ?? `${this.stored.size}`;
-      if (!this.stored.has(id)) this.stored.set(id, message);
-      return { id };
-    });
-  }
-
-  async publish(topic: string, body: unknown, options: object) {
-    await this.publishAll([{ topic, body, ...options }]);
-    return { id: '', heldBy: 1 };
-  }
-
-  async messages(topic: string) {
-    const newest = this.in(topic).slice(-1);
-    return { messages: newest.map((one) => ({ ...one, createdAt: new Date() }) as unknown as Message<never>) } as never;
-  }
-}
-
 const place = 'nats:ORDERS@2026-12-23T19:20:00Z';
 
 /** A source that has the messages with these positions. */
 function sourceOf(all: readonly SourceMessage[], start: Start): Source {
-  const after = typeof start === 'object' && 'after' in start ? Number(start.after) : 0;
+  const after = typeof start === 'object' && 'position' in start ? Number(start.position) : 0;
   let left = all.filter(({ position }) => Number(position) > after);
   const next = async () => {
     const taken = left;
@@ -54,40 +21,29 @@ function sourceOf(all: readonly SourceMessage[], start: Start): Source {
     if (taken.length === 0) await new Promise((resolve) => setImmediate(resolve));
     return taken;
   };
-  return { place, start: String(after), next, close: async () => undefined };
+  return { place, start: { position: String(after) }, isRenumbered: false, next, close: async () => undefined };
 }
 
 const messageOf = (position: number, body: string | Uint8Array, headers = {}): SourceMessage => ({
   position: String(position),
+  mark: `mark of ${position}`,
   subject: 'orders.eu',
   headers,
   body: Buffer.from(body as string),
 });
 
-function start(cluster: MemoryCluster, all: readonly SourceMessage[], { from = 'all', failures = 0 } = {}) {
+function start(
+  cluster: MemoryCluster,
+  all: readonly SourceMessage[],
+  { from = 'all', failures = 0, topic = 'from-nats/{subject}', source = {} } = {},
+) {
   const starts: Start[] = [];
-  const route = new IncomingRoute(
-    'test',
-    {
-      direction: 'in',
-      topic: 'from-nats/{subject}',
-      start: from,
-      acks: 1,
-      nats: { servers: [], stream: 'ORDERS' } as never,
-    },
-    {
-      grapevine: cluster,
-      openSource: async (startAt) => {
-        starts.push(startAt(place));
-        if (starts.length <= failures) throw new Error('no connection');
-        return sourceOf(all, startAt(place));
-      },
-      clock: systemClock,
-      random: new SeededRandom(1),
-      metrics: new RouteMetrics(new Registry()),
-      log: recordingLog().log,
-    },
-  );
+  const openSource = async (at: Start) => {
+    starts.push(at);
+    if (starts.length <= failures) throw new Error('no connection');
+    return { ...sourceOf(all, at), ...source };
+  };
+  const route = cluster.startRoute(openSource, { topic, start: from });
   routes.push(route);
   return { route, starts };
 }
@@ -109,13 +65,13 @@ test('bytes that are not text are stored in base64, and a refused message is a d
 test('a restarted route continues where it was, and copies nothing to a topic that had it', async () => {
   const cluster = new MemoryCluster();
   const first = start(cluster, [messageOf(1, 'one')]);
-  await until('the first is copied', () => cluster.in('from-nats/orders/eu').length === 1);
+  await until('the first is copied', async () => (await first.route.report()).position === '1');
   await first.route.stop();
   const name = cluster.in('bridge/_cluster')[0]?.body;
   const returned = messageOf(2, 'returned', { 'grapevine-path': `${name}/from-nats/orders/eu ${place}` });
   const second = start(cluster, [messageOf(1, 'one'), returned, messageOf(3, 'three')]);
   await until('the third is copied', () => cluster.in('from-nats/orders/eu').length === 2);
-  assert.deepEqual(second.starts[0], { after: '0' });
+  assert.partialDeepStrictEqual(second.starts[0], { place, position: '1', mark: 'mark of 1' });
   assert.deepEqual(
     cluster.in('from-nats/orders/eu').map(({ body }) => body),
     ['one', 'three'],
@@ -130,4 +86,78 @@ test('a new route also copies what arrived after its first attempt to connect', 
   const [first, second] = starts;
   assert.equal(first, 'new');
   assert.ok(second instanceof Date && second.getTime() >= beforeMs);
+});
+
+/** Runs a route until it has passed all messages. */
+async function copyAll(cluster: MemoryCluster, all: readonly SourceMessage[], options = {}) {
+  const { route } = start(cluster, all, options);
+  await until('all are copied', async () => (await route.report()).position === all.at(-1).position);
+  await route.stop();
+}
+
+test('what release 0.2.0 copied after its saved position is not stored again, also if the stream has another name', async () => {
+  const cluster = new MemoryCluster();
+  const prefix = hash('sha256', JSON.stringify([place, 'copies'])).slice(0, 32);
+  await cluster.publishAll([
+    { topic: 'bridge/test', key: 'position', body: { place, position: '1' } },
+    { topic: 'copies', body: 'two', idempotencyKey: `${prefix}:2` },
+  ]);
+  const all = [messageOf(1, 'one'), messageOf(2, 'two'), messageOf(3, 'three')];
+  await copyAll(cluster, all, { topic: 'copies', source: { place: 'nats:ORDERS@later' } });
+  assert.deepEqual(cluster.bodiesIn('copies'), ['two', 'three']);
+});
+
+test('new messages with the positions of lost ones are copied, also after a restart', async () => {
+  const cluster = new MemoryCluster();
+  await copyAll(cluster, [messageOf(1, 'lost 1'), messageOf(2, 'lost 2')]);
+  const all = [1, 2].map((i) => ({ ...messageOf(i, `new ${i}`), mark: 'later' }));
+  await copyAll(cluster, all.slice(0, 1), { source: { ...sourceOf(all.slice(0, 1), 'all'), isRenumbered: true } });
+  await copyAll(cluster, all);
+  assert.deepEqual(cluster.bodiesIn('from-nats/orders/eu'), ['lost 1', 'lost 2', 'new 1', 'new 2']);
+});
+
+test('no message blocks a route, and each dead letter says where its message is', async () => {
+  const cluster = new MemoryCluster();
+  const oddities = [
+    { headers: { html: 'x'.repeat(3_000_000) } },
+    { body: Buffer.alloc(3_000_000, 1) },
+    { headers: { 'grapevine-key': '' } },
+    { subject: `${'x'.repeat(199)}😀` },
+    { subject: 'secret' },
+    { subject: 'bridge.test' },
+    { defect: 'unreadable' },
+    ...Array.from({ length: 100 }, () => ({ headers: { html: 'x'.repeat(25_000) } })),
+  ];
+  const odd = oddities.map((oddity, i) => ({ ...messageOf(i + 1, 'odd'), ...oddity }));
+  const nested = `{"headers":{"deep":${'['.repeat(50_000)}${']'.repeat(50_000)}}}`;
+  await copyAll(cluster, [...odd, messageOf(999, 'last', { 'grapevine-others': nested })], { topic: '{subject}' });
+  assert.deepEqual(cluster.bodiesIn('orders/eu'), ['last']);
+  const origins = cluster.in('bridge/test.dead').map(({ headers }) => headers['grapevine-dead-origin']);
+  assert.deepEqual(origins.sort(), odd.map(({ position }) => `${place} ${position}`).sort());
+});
+
+test('a dead letter keeps key, content type and headers, as JSON if they are the reason', async () => {
+  const cluster = new MemoryCluster();
+  const headers = { 'grapevine-key': 'c17', 'content-type': 'text/html', to: 'ada' };
+  const html = 'x'.repeat(1_100);
+  await copyAll(cluster, [messageOf(1, 'refused', headers), messageOf(2, 'Hello', { ...headers, html })]);
+  const [plain, json] = cluster.in('bridge/test.dead');
+  const parts = { key: 'c17', contentType: 'text/html' };
+  assert.partialDeepStrictEqual(plain, { ...parts, body: 'refused', headers: { to: 'ada' } });
+  assert.partialDeepStrictEqual(json.body, { ...parts, body: 'Hello', headers: { to: 'ada', html } });
+});
+
+test('a route that may not write its only topic waits, without dead letters', async () => {
+  const cluster = new MemoryCluster();
+  const { route } = start(cluster, [messageOf(1, 'one')], { topic: 'secret' });
+  await until('it fails', async () => (await route.report()).reason?.includes('FORBIDDEN') === true);
+  assert.deepEqual(cluster.in('bridge/test.dead'), []);
+});
+
+test('a route is not copying before its source has responded', async () => {
+  const response = Promise.withResolvers();
+  const source = { next: () => response.promise, close: async () => response.resolve([]) };
+  const { route } = start(new MemoryCluster(), [], { source });
+  await until('it has a position', async () => (await route.report()).position);
+  assert.equal((await route.report()).state, 'starting');
 });

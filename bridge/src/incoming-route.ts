@@ -1,4 +1,4 @@
-import type { Grapevine, Publication } from '@grapevine/client/connect.ts';
+import type { Grapevine } from '@grapevine/client/connect.ts';
 import type { Clock } from '@grapevine/shared/clock.ts';
 import type { IncomingConfig } from '@grapevine/shared/config/schema.ts';
 import type { Stoppable } from '@grapevine/shared/lifecycle.ts';
@@ -9,14 +9,14 @@ import { InOrderPublisher } from './in-order-publisher.ts';
 import { IncomingDrafts } from './incoming-drafts.ts';
 import type { RouteMetrics } from './route-metrics.ts';
 import { RouteRun } from './route-run.ts';
-import { healthOf } from './route-state.ts';
-import { SavedPosition } from './saved-position.ts';
+import type { Health } from './route-state.ts';
+import { type Progress, progressAt, SavedPosition } from './saved-position.ts';
 import type { Source, Start } from './source.ts';
 
 export interface IncomingPorts {
   readonly grapevine: Pick<Grapevine, 'messages' | 'publish' | 'publishAll'>;
-  /** Connects to the other system. `startAt` returns where to begin in the place with this name. */
-  readonly openSource: (startAt: (place: string) => Start) => Promise<Source>;
+  /** Connects to the other system. */
+  readonly openSource: (start: Start) => Promise<Source>;
   readonly clock: Clock;
   readonly random: Random;
   readonly metrics: RouteMetrics;
@@ -26,7 +26,7 @@ export interface IncomingPorts {
 export interface IncomingReport {
   readonly name: string;
   readonly direction: 'in';
-  readonly state: 'copying' | 'failing';
+  readonly state: Health['state'];
   /** Why it is failing. */
   readonly reason?: string;
   /** Everything up to here is copied. */
@@ -44,7 +44,7 @@ export class IncomingRoute implements Stoppable {
   readonly #run: RouteRun;
   /** Where a new route begins. */
   #start: Start;
-  #position: string | undefined;
+  #progress: Progress | undefined;
 
   /** Starts immediately. */
   constructor(name: string, config: IncomingConfig, ports: IncomingPorts) {
@@ -56,8 +56,8 @@ export class IncomingRoute implements Stoppable {
   }
 
   async report(): Promise<IncomingReport> {
-    const position = this.#position === undefined ? {} : { position: this.#position };
-    return { name: this.name, direction: 'in', ...healthOf(this.#run.state.failure), ...position };
+    const position = this.#progress === undefined ? {} : { position: this.#progress.position };
+    return { name: this.name, direction: 'in', ...this.#run.state.health, ...position };
   }
 
   stop(): Promise<void> {
@@ -73,29 +73,35 @@ export class IncomingRoute implements Stoppable {
     const cluster = await clusterName(grapevine, clock.wallMs());
     const topic = `bridge/${this.name}`;
     const saved = await SavedPosition.read(topic, grapevine, clock);
-    const source = await openSource((place) => saved.startIn(place) ?? start);
+    const before = saved.resume(this.#progress);
+    const source = await openSource(before ?? start);
     // A source that waits for messages ends its wait when it is closed.
     const close = (): void => void source.close().catch(() => undefined);
     signal.addEventListener('abort', close);
     try {
-      const publisher = new InOrderPublisher(topic, this.#config.acks, grapevine, log);
-      const drafts = new IncomingDrafts(source.place, this.#config.topic, cluster);
-      this.#position = source.start;
-      const copied = (): Publication[] =>
-        saved.drafts({ place: source.place, position: this.#position ?? source.start });
-      await publisher.publish(copied(), signal);
+      const advance = async (progress: Progress): Promise<void> => {
+        const save = saved.drafts(progress);
+        const [result] = save.length === 0 ? [] : await grapevine.publishAll(save, { acks: this.#config.acks, signal });
+        if (result?.error !== undefined) throw result.error;
+        this.#progress = progress;
+      };
+      let progress = progressAt(source, before);
+      await advance(progress);
+      const publisher = new InOrderPublisher(topic, this.#config, grapevine, log);
+      const drafts = new IncomingDrafts(progress, this.#config.topic, cluster);
       for (let reading = source.next(); !signal.aborted; ) {
         const messages = await reading;
         // The next messages arrive while these are published.
         reading = source.next();
         reading.catch(() => undefined);
         const publications = drafts.draftsOf(messages);
-        // The position covers only what was published before.
-        const rejected = await publisher.publish([...copied(), ...publications], signal);
+        const rejected = await publisher.publish(publications, signal);
         metrics.count(this.name, 'copied', publications.length - rejected);
         metrics.count(this.name, 'rejected', rejected);
         metrics.count(this.name, 'returned', messages.length - publications.length);
-        this.#position = messages.at(-1)?.position ?? this.#position;
+        const { position, mark } = messages.at(-1) ?? progress;
+        progress = { ...progress, position, mark };
+        await advance(progress);
         run.succeeded();
       }
     } finally {

@@ -18,7 +18,7 @@ import { clusterName } from './cluster-name.ts';
 import { placeOfTopic, placesIn } from './path.ts';
 import type { RouteMetrics } from './route-metrics.ts';
 import { RouteRun } from './route-run.ts';
-import { healthOf } from './route-state.ts';
+import { failing, type Health, type RouteState } from './route-state.ts';
 import { type Target, UnsupportedMessage } from './target.ts';
 
 export interface OutgoingPorts {
@@ -35,7 +35,7 @@ export interface OutgoingPorts {
 export interface OutgoingReport extends Partial<GroupReport> {
   readonly name: string;
   readonly direction: 'out';
-  readonly state: 'copying' | 'failing' | 'paused';
+  readonly state: Health['state'] | 'paused';
   /** Why it is failing. */
   readonly reason?: string;
 }
@@ -43,7 +43,7 @@ export interface OutgoingReport extends Partial<GroupReport> {
 /** Messages in progress: the most that one worker can have, and workers. Together they have less than half of what a group can. */
 const concurrency = 100;
 const workers = 4;
-/** Longest wait for the state of the work queue, in milliseconds. Reports then do without it. */
+/** Longest wait for the state of the work queue, in milliseconds. The route is reported as failing then. */
 const inspectMs = 3_000;
 
 /** Copies topics to another system, until it is stopped. It is a worker of the group `bridge/NAME`, which remembers what is left to copy. */
@@ -52,6 +52,8 @@ export class OutgoingRoute implements Stoppable {
   readonly #config: OutgoingConfig;
   readonly #ports: OutgoingPorts;
   readonly #run: RouteRun;
+  /** Messages whose last attempt failed. The route fails while there are any, whatever happens to others. */
+  readonly #stuck = new Set<Job>();
 
   /** Starts immediately. */
   constructor(name: string, config: OutgoingConfig, ports: OutgoingPorts) {
@@ -62,10 +64,15 @@ export class OutgoingRoute implements Stoppable {
   }
 
   async report(): Promise<OutgoingReport> {
-    const signal = AbortSignal.timeout(inspectMs);
-    const { paused, ...figures } = await this.#ports.queue.inspect({ signal }).catch(() => ({ paused: false }));
-    const state = paused ? { state: 'paused' as const } : healthOf(this.#run.state.failure);
-    return { name: this.name, direction: 'out', ...state, ...figures };
+    const route = { name: this.name, direction: 'out' as const };
+    const { health } = this.#run.state;
+    try {
+      const { paused, ...figures } = await this.#ports.queue.inspect({ signal: AbortSignal.timeout(inspectMs) });
+      return { ...route, ...(paused ? { state: 'paused' } : health), ...figures };
+    } catch (error) {
+      // Workers wait for a queue that is away, without an error.
+      return { ...route, ...(health.state === 'copying' ? failing(error) : health) };
+    }
   }
 
   stop(): Promise<void> {
@@ -85,7 +92,7 @@ export class OutgoingRoute implements Stoppable {
     const target = await openTarget(oldest);
     try {
       run.succeeded();
-      await this.#work(run, (job) => this.#copy(run, job, target, cluster));
+      await this.#work(run, (job) => this.#copy(run, job, target, cluster).finally(() => this.#stuck.delete(job)));
     } finally {
       await target.close();
     }
@@ -106,15 +113,16 @@ export class OutgoingRoute implements Stoppable {
   async #copy({ signal, state }: RouteRun, job: Job, target: Target, cluster: string): Promise<void> {
     const { metrics, random, log } = this.#ports;
     const before = placesIn(job.headers);
-    if (before.includes(target.place)) return metrics.count(this.name, 'returned');
     const path = [...before, placeOfTopic(cluster, job.topic)];
     for (let attempt = 0; ; attempt++) {
       try {
-        await target.store(job, path);
-        state.succeeded();
-        return metrics.count(this.name, 'copied');
+        const isReturned = await target.isAmong(before);
+        if (!isReturned) await target.store(job, path);
+        this.#responded(job, state);
+        return metrics.count(this.name, isReturned ? 'returned' : 'copied');
       } catch (error) {
         if (error instanceof UnsupportedMessage) {
+          this.#responded(job, state);
           metrics.count(this.name, 'rejected');
           log.error(
             { id: job.id, reason: error.message },
@@ -122,11 +130,17 @@ export class OutgoingRoute implements Stoppable {
           );
           throw new JobRejected(error.message);
         }
+        this.#stuck.add(job);
         state.failed(error);
         await pause(backoffMs(attempt, random), AbortSignal.any([signal, job.signal]));
         if (signal.aborted) throw new RetryLater('the bridge stopped before the message was copied', 0);
         if (job.signal.aborted) throw error;
       }
     }
+  }
+
+  #responded(job: Job, state: RouteState): void {
+    this.#stuck.delete(job);
+    if (this.#stuck.size === 0) state.succeeded();
   }
 }

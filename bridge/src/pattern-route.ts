@@ -10,7 +10,6 @@ import type { Logger } from 'pino';
 import type { OutgoingReport } from './outgoing-route.ts';
 import type { RouteMetrics } from './route-metrics.ts';
 import { RouteRun } from './route-run.ts';
-import { healthOf } from './route-state.ts';
 
 /** The route of one topic. */
 export interface TopicRoute extends Stoppable {
@@ -60,8 +59,10 @@ export class PatternRoute implements Stoppable {
 
   async report(): Promise<PatternReport> {
     const topics = await Promise.all(Array.from(this.#routes, (route) => route.report()));
-    const failure = this.#run.state.failure ?? topics.find(({ state }) => state === 'failing')?.reason;
-    return { name: this.name, direction: 'out', ...healthOf(failure), topics };
+    const parts = [this.#run.state.health, ...topics];
+    const worst = parts.find(({ state }) => state === 'failing') ?? parts.find(({ state }) => state === 'starting');
+    const { state = 'copying', reason } = worst ?? {};
+    return { name: this.name, direction: 'out', state, ...(reason === undefined ? {} : { reason }), topics };
   }
 
   async stop(): Promise<void> {

@@ -2,11 +2,14 @@ import { GrapevineError } from '@grapevine/client/connect.ts';
 import type { Logger } from 'pino';
 import type { RouteMetrics } from './route-metrics.ts';
 
-/** Whether a route works, as reports say it. */
-export type Health = { readonly state: 'copying' } | { readonly state: 'failing'; readonly reason: string };
+/** Whether a route works, as reports say it. It is `starting` until it has copied something, or has found that nothing waits. */
+export type Health =
+  | { readonly state: 'starting' | 'copying'; readonly reason?: never }
+  | { readonly state: 'failing'; readonly reason: string };
 
-export function healthOf(failure: string | undefined): Health {
-  return failure === undefined ? { state: 'copying' } : { state: 'failing', reason: failure };
+export function failing(error: unknown): Health {
+  if (error instanceof GrapevineError) return { state: 'failing', reason: `${error.message} [${error.code}]` };
+  return { state: 'failing', reason: error instanceof Error ? error.message : String(error) };
 }
 
 /** Whether a route works, for its report, the metrics and the log. */
@@ -14,7 +17,7 @@ export class RouteState {
   readonly #name: string;
   readonly #metrics: RouteMetrics;
   readonly #log: Logger;
-  #failure: string | undefined;
+  #health: Health = { state: 'starting' };
 
   constructor(name: string, metrics: RouteMetrics, log: Logger) {
     this.#name = name;
@@ -23,29 +26,24 @@ export class RouteState {
     metrics.setFailing(name, false);
   }
 
-  /** Why the last attempt failed; undefined if it succeeded. */
-  get failure(): string | undefined {
-    return this.#failure;
+  get health(): Health {
+    return this.#health;
   }
 
   succeeded(): void {
-    if (this.#failure === undefined) return;
-    this.#failure = undefined;
-    this.#metrics.setFailing(this.#name, false);
-    this.#log.info('the route copies messages again');
+    if (this.#health.state === 'failing') {
+      this.#metrics.setFailing(this.#name, false);
+      this.#log.info('the route copies messages again');
+    }
+    this.#health = { state: 'copying' };
   }
 
   /** Logs each reason once. */
   failed(error: unknown): void {
-    const reason = reasonOf(error);
-    if (reason === this.#failure) return;
-    this.#failure = reason;
+    const health = failing(error);
+    if (health.reason === this.#health.reason) return;
+    this.#health = health;
     this.#metrics.setFailing(this.#name, true);
-    this.#log.warn({ reason }, 'the route cannot copy messages; they wait');
+    this.#log.warn({ reason: health.reason }, 'the route cannot copy messages; they wait');
   }
-}
-
-function reasonOf(error: unknown): string {
-  if (error instanceof GrapevineError) return `${error.message} [${error.code}]`;
-  return error instanceof Error ? error.message : String(error);
 }

@@ -1,50 +1,82 @@
 import type { Grapevine, Publication } from '@grapevine/client/connect.ts';
 import type { Clock } from '@grapevine/shared/clock.ts';
-import type { Start } from './source.ts';
+import { z } from 'zod';
+import type { Source } from './source.ts';
 
-/** How far an incoming route has come. */
-interface Position {
-  readonly place: string;
-  readonly position: string;
+/** Release 0.2.0 wrote only `place` and `position`, and ignores the rest. */
+const progressSchema = z
+  .object({
+    place: z.string(),
+    position: z.string(),
+    mark: z.string().optional(),
+    /** The name of the stream in idempotency keys. It stays when only the name changes. */
+    keyPlace: z.string().optional(),
+    /** Whether idempotency keys contain marks, because the stream has given positions to more than one message. */
+    hasMarkedKeys: z.boolean().default(false),
+  })
+  .transform(({ keyPlace, ...rest }) => ({ ...rest, keyPlace: keyPlace ?? rest.place }));
+
+/** How far an incoming route has come, and how it makes idempotency keys from there on. */
+export type Progress = Readonly<z.output<typeof progressSchema>>;
+
+/** Returns the progress with which a route begins to read a source. New messages never get the idempotency keys of copied ones. */
+export function progressAt({ place, start, isRenumbered }: Source, before: Progress | undefined): Progress {
+  const { keyPlace = place, hasMarkedKeys = false } = before ?? {};
+  if (!isRenumbered) return { place, ...start, keyPlace, hasMarkedKeys };
+  return { place, ...start, keyPlace: place, hasMarkedKeys: hasMarkedKeys || keyPlace === place };
 }
 
 const key = 'position';
-/** After a crash, what was copied in this time is read again, and recognized by the keys of the messages. In milliseconds. */
+/**
+ * Average time between two saves of a busy route, in milliseconds. After a crash, what was copied in this time is read again, and recognized by
+ * the keys of the messages.
+ */
 const saveMs = 5_000;
+/** Saves that can follow each other without a pause. A route with few messages then knows its last one after a crash, and notices its loss. */
+const maxBurst = 20;
 /** The position is stored again after this time, because retention may erase old messages. In milliseconds. */
 const renewMs = 86_400_000;
 
-/** The position of a route, stored as the newest message of a topic. */
+/** The progress of a route, stored as the newest message of a topic. */
 export class SavedPosition {
   readonly #topic: string;
   readonly #clock: Clock;
-  #saved: Position | undefined;
+  #saved: Progress | undefined;
   #savedMs = Number.NEGATIVE_INFINITY;
+  #allowedMs = Number.NEGATIVE_INFINITY;
 
-  private constructor(topic: string, clock: Clock, saved: Position | undefined) {
+  private constructor(topic: string, clock: Clock, saved: Progress | undefined) {
     this.#topic = topic;
     this.#clock = clock;
     this.#saved = saved;
   }
 
+  /** Throws if the newest message of the topic is not a position. */
   static async read(topic: string, grapevine: Pick<Grapevine, 'messages'>, clock: Clock): Promise<SavedPosition> {
-    const { messages } = await grapevine.messages<Position>(topic, { first: 1, newestPerKey: true });
-    return new SavedPosition(topic, clock, messages[0]?.body);
+    const [newest] = (await grapevine.messages(topic, { first: 1, newestPerKey: true })).messages;
+    if (newest === undefined) return new SavedPosition(topic, clock, undefined);
+    const { data } = progressSchema.safeParse(newest.body);
+    if (data === undefined) throw new Error(`the message ${newest.id} in ${topic} is not the position of a route`);
+    return new SavedPosition(topic, clock, data);
   }
 
-  /** Returns undefined for a new route. A place with another name is new too, so everything there was not copied yet. */
-  startIn(place: string): Start | undefined {
-    if (this.#saved === undefined) return undefined;
-    return this.#saved.place === place ? { after: this.#saved.position } : 'all';
+  /**
+   * Returns where to continue; undefined for a new route. `own`, the progress of this process, is more recent than what was saved, unless another
+   * instance has changed the idempotency keys.
+   */
+  resume(own: Progress | undefined): Progress | undefined {
+    const saved = this.#saved ?? own;
+    return saved?.keyPlace === own?.keyPlace && saved?.hasMarkedKeys === own?.hasMarkedKeys ? own : saved;
   }
 
-  /** Returns the message that saves a position, if it is time to do so. */
-  drafts(now: Position): Publication[] {
-    const isSame = this.#saved?.place === now.place && this.#saved.position === now.position;
+  /** Returns the message that saves a position, if it is time to do so. The first call always does. */
+  drafts(now: Progress): Publication[] {
     const nowMs = this.#clock.monotonicMs();
-    if (nowMs - this.#savedMs < (isSame ? renewMs : saveMs)) return [];
+    const isSame = this.#saved?.position === now.position;
+    if (nowMs < (isSame ? this.#savedMs + renewMs : this.#allowedMs)) return [];
     this.#saved = now;
     this.#savedMs = nowMs;
+    this.#allowedMs = Math.max(this.#allowedMs, nowMs - maxBurst * saveMs) + saveMs;
     return [{ topic: this.#topic, key, body: now }];
   }
 }

@@ -1,6 +1,8 @@
+import { hash } from 'node:crypto';
 import type { Grapevine } from '@grapevine/client/connect.ts';
 import type { Clock } from '@grapevine/shared/clock.ts';
 import type { OutgoingConfig, RouteConfig } from '@grapevine/shared/config/schema.ts';
+import { longestTopicName } from '@grapevine/shared/contracts/topic-name.ts';
 import type { Random } from '@grapevine/shared/random.ts';
 import type { Logger } from 'pino';
 import { IncomingRoute } from './incoming-route.ts';
@@ -24,7 +26,7 @@ export function startRoute(
   ports: RoutePorts,
 ): IncomingRoute | OutgoingRoute | PatternRoute {
   if (config.direction === 'in') {
-    return new IncomingRoute(name, config, { ...ports, openSource: (startAt) => openSource(config, startAt) });
+    return new IncomingRoute(name, config, { ...ports, openSource: (start) => openSource(config, start) });
   }
   const isPattern = config.topics.some((topic) => topic.endsWith('*'));
   if (!isPattern) return startOutgoing(name, config, config, ports);
@@ -40,11 +42,19 @@ function startOutgoing(
   whole: OutgoingConfig,
   { grapevine, ...ports }: RoutePorts,
 ): OutgoingRoute {
-  const queue = grapevine.queue(`bridge/${name}`);
+  const queue = grapevine.queue(groupOf(name));
   return new OutgoingRoute(name, config, {
     ...ports,
     grapevine,
     queue,
-    openTarget: (since) => openTarget(whole, since),
+    openTarget: (since) => openTarget({ ...config, topics: [...whole.topics, ...config.topics] }, since),
   });
+}
+
+/** Returns the group of an outgoing route. A hash replaces the end of a name that a long topic would make too long. */
+function groupOf(route: string): string {
+  const group = `bridge/${route}`;
+  if (group.length <= longestTopicName) return group;
+  const end = `-${hash('sha256', group).slice(0, 16)}`;
+  return group.slice(0, longestTopicName - end.length) + end;
 }

@@ -13,10 +13,10 @@ export async function openTarget({ nats, redis, topics }: OutgoingConfig, since:
   throw noSystem();
 }
 
-/** Connects an incoming route to its system. `startAt` returns where to begin in the stream with this name. */
-export async function openSource({ nats, redis }: IncomingConfig, startAt: (place: string) => Start): Promise<Source> {
-  if (redis !== undefined) return RedisSource.open(redis, startAt);
-  if (nats !== undefined) return JetStreamSource.open(nats, startAt);
+/** Connects an incoming route to its system. */
+export async function openSource({ nats, redis }: IncomingConfig, start: Start): Promise<Source> {
+  if (redis !== undefined) return RedisSource.open(redis, start);
+  if (nats !== undefined) return JetStreamSource.open(nats, start);
   throw noSystem();
 }
 

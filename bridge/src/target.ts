@@ -1,9 +1,9 @@
 import type { Job } from '@grapevine/client/connect.ts';
 
-/** The system to which an outgoing route copies messages. */
+/** The system to which an outgoing route copies messages. Calls fail if it does not respond in time, and the next one connects again. */
 export interface Target {
-  /** A name that no other stream has. */
-  readonly place: string;
+  /** Whether the stream is one of these places. A stream that was replaced has another name, also while the connection stayed open. */
+  isAmong(places: readonly string[]): Promise<boolean>;
   /**
    * Resolves when the system has confirmed that it stored the message. Repeating the call stores nothing twice. Throws `UnsupportedMessage`
    * if no retry can succeed. `path`: the places where the message was.

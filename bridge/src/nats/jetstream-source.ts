@@ -1,86 +1,93 @@
 import type { IncomingConfig } from '@grapevine/shared/config/schema.ts';
-import {
-  type Consumer,
-  DeliverPolicy,
-  type JsMsg,
-  jetstream,
-  jetstreamManager,
-  type OrderedConsumerOptions,
-} from '@nats-io/jetstream';
-import type { NatsConnection } from '@nats-io/transport-node';
-import { maxBatch, type Source, type SourceMessage, type Start } from '../source.ts';
-import { connectToNats } from './nats-connection.ts';
-import { placeOf } from './stream-place.ts';
+import { definedOnly } from '@grapevine/shared/defined-only.ts';
+import { RetentionPolicy, type StreamInfo } from '@nats-io/jetstream';
+import type { Msg } from '@nats-io/transport-node';
+import type { Position, Source, SourceMessage, Start } from '../source.ts';
+import { NatsStream, placeOf, responseMs } from './nats-stream.ts';
+import { beginningOf } from './start-position.ts';
+import { type Delivery, StreamReader } from './stream-reader.ts';
 
 type NatsConfig = NonNullable<IncomingConfig['nats']>;
-
-/** Longest wait for a new message, in milliseconds. */
-const waitMs = 10_000;
-/** Longest wait for messages that the stream has. */
-const fetchMs = 10_000;
 
 /** Reads a stream of NATS JetStream in order. The server forgets the reader when it stops: the route remembers the position. */
 export class JetStreamSource implements Source {
   readonly place: string;
-  readonly start: string;
-  readonly #connection: NatsConnection;
-  readonly #consumer: Consumer;
+  readonly start: Position;
+  readonly isRenumbered: boolean;
+  readonly #stream: NatsStream;
+  readonly #reader: StreamReader;
+  #lastSeq: number;
+  #checkedMs = performance.now();
 
-  private constructor(place: string, start: string, connection: NatsConnection, consumer: Consumer) {
+  private constructor(
+    { place, start, isRenumbered }: Pick<Source, 'place' | 'start' | 'isRenumbered'>,
+    stream: NatsStream,
+    reader: StreamReader,
+  ) {
     this.place = place;
     this.start = start;
-    this.#connection = connection;
-    this.#consumer = consumer;
+    this.isRenumbered = isRenumbered;
+    this.#stream = stream;
+    this.#reader = reader;
+    this.#lastSeq = Number(start.position);
   }
 
-  /** `startAt` returns where to begin in the stream with this name. Throws if the stream does not exist. */
-  static async open(config: NatsConfig, startAt: (place: string) => Start): Promise<JetStreamSource> {
-    const connection = await connectToNats(config);
-    try {
-      const place = placeOf(await (await jetstreamManager(connection)).streams.info(config.stream));
-      const consumer = await jetstream(connection).consumers.get(config.stream, {
-        ...beginning(startAt(place)),
-        ...(config.subject === undefined ? {} : { filter_subjects: config.subject }),
-      });
-      const { delivered } = await consumer.info(true);
-      return new JetStreamSource(place, String(delivered.stream_seq), connection, consumer);
-    } catch (error) {
-      await connection.close();
-      throw error;
-    }
+  /** Throws if the stream does not exist, or removes the messages that were read. */
+  static open(config: NatsConfig, start: Start, timeoutMs = responseMs): Promise<JetStreamSource> {
+    return NatsStream.open(config, timeoutMs, async (stream) => {
+      const info = await stream.info();
+      requireLimitsRetention(info);
+      const beginning = await beginningOf(start, stream, info);
+      const selection = definedOnly({ filter_subject: config.subject });
+      const reader = await StreamReader.open(stream, Number(beginning.start.position), selection);
+      return new JetStreamSource({ place: placeOf(info), ...beginning }, stream, reader);
+    });
   }
 
   async next(): Promise<readonly SourceMessage[]> {
-    const first = await this.#consumer.next({ expires: waitMs });
-    if (first === null) return [];
-    const messages = [messageOf(first)];
-    const count = Math.min(first.info.pending, maxBatch - 1);
-    // As many as there are, so that the request ends with the last of them.
-    if (count > 0) {
-      for await (const message of await this.#consumer.fetch({ max_messages: count, expires: fetchMs })) {
-        messages.push(messageOf(message));
-      }
-    }
-    return messages;
+    if (performance.now() - this.#checkedMs > this.#stream.timeoutMs) await this.#check();
+    const deliveries = await this.#reader.next();
+    this.#lastSeq = deliveries.at(-1)?.seq ?? this.#lastSeq;
+    return deliveries.map(messageOf);
   }
 
   async close(): Promise<void> {
-    await this.#connection.close();
+    this.#reader.close();
+    // The library sends requests after the current task.
+    await new Promise(setImmediate);
+    await this.#stream.close();
+  }
+
+  /** In a cluster, the consumer can outlive a change of the stream's leader. */
+  async #check(): Promise<void> {
+    const info = await this.#stream.info();
+    if (placeOf(info) !== this.place || info.state.last_seq < this.#lastSeq) {
+      throw new Error(`the stream ${this.#stream.name} was replaced, or has lost messages`);
+    }
+    this.#checkedMs = performance.now();
   }
 }
 
-function beginning(start: Start): Partial<OrderedConsumerOptions> {
-  if (start === 'all') return { deliver_policy: DeliverPolicy.All };
-  if (start === 'new') return { deliver_policy: DeliverPolicy.New };
-  if (start instanceof Date) return { deliver_policy: DeliverPolicy.StartTime, opt_start_time: start.toISOString() };
-  return { deliver_policy: DeliverPolicy.StartSequence, opt_start_seq: Number(start.after) + 1 };
+function requireLimitsRetention({ config: { name, retention } }: StreamInfo): void {
+  if (retention === RetentionPolicy.Limits) return;
+  throw new Error(
+    `the stream ${name} has the retention "${retention}", which would remove messages before they are copied; expected "limits". Read a stream that has ${name} as its source instead`,
+  );
 }
 
-function messageOf({ subject, headers, data, info }: JsMsg): SourceMessage {
-  const all: Record<string, string> = {};
-  for (const [name, values] of headers ?? []) {
-    // They were meant for the server.
-    if (!/^nats-/i.test(name)) all[name.toLowerCase()] = values.join(', ');
+function messageOf({ seq, timeNs, message }: Delivery): SourceMessage {
+  const parts = { position: String(seq), mark: String(timeNs), subject: message.subject, body: message.data };
+  try {
+    return { ...parts, headers: headersOf(message) };
+  } catch (error) {
+    // Servers store headers that the library refuses to decode.
+    return { ...parts, headers: {}, defect: `its headers are invalid: ${String(error)}` };
   }
-  return { position: String(info.streamSequence), subject, headers: all, body: data };
+}
+
+function headersOf({ headers }: Msg): Record<string, string> {
+  // Those of NATS were meant for the server.
+  const own = [...(headers ?? [])].filter(([name]) => !/^nats-/i.test(name));
+  const byName = Map.groupBy(own, ([name]) => name.toLowerCase());
+  return Object.fromEntries([...byName].map(([name, all]) => [name, all.flatMap(([, values]) => values).join(', ')]));
 }

@@ -4,6 +4,7 @@ import { loadConfig } from '@grapevine/shared/config/load.ts';
 import { NatsServer } from '@grapevine/test/fixtures/nats-server.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { jetstream, jetstreamManager } from '@nats-io/jetstream';
+import { headers } from '@nats-io/transport-node';
 import { jobOf } from '../job.fixture.ts';
 import { UnsupportedMessage } from '../target.ts';
 import { JetStreamTarget } from './jetstream-target.ts';
@@ -15,8 +16,8 @@ before(async () => {
   nats = resources.use(await NatsServer.start());
 });
 
-async function openTarget(stream: string, since = new Date(), topic = 'orders/eu', timeoutMs?: number) {
-  const route = { direction: 'out', topics: [topic], nats: { servers: [nats.url], stream } };
+async function openTarget(stream: string, since = new Date(), topic = 'orders/eu', timeoutMs?: number, more = {}) {
+  const route = { direction: 'out', topics: [topic].flat(), nats: { servers: [nats.url], stream, ...more } };
   const config = loadConfig({ environment: { GRAPEVINE_BRIDGE__ROUTES__TEST: JSON.stringify(route) } });
   const { test } = config.bridge.routes;
   assert.ok(test?.direction === 'out');
@@ -129,4 +130,101 @@ test('a message that the stream cannot hold is told apart from an outage', async
   const topic = 'orders/small';
   await assert.rejects(target.store(jobOf('x'.repeat(1_000), { topic }), []), UnsupportedMessage);
   await target.store(jobOf('fits', { topic }), []);
+});
+
+async function countIn(stream: string) {
+  return (await (await manager()).streams.info(stream)).state.messages;
+}
+
+test('each subject of a stream gets its copy once, also after a restart', async () => {
+  await (await manager()).streams.add({ name: 'TWO', subjects: ['billing.>', 'audit.>'] });
+  const job = jobOf('for both');
+  const openBoth = () =>
+    Promise.all(
+      ['billing', 'audit'].map((to) =>
+        openTarget('TWO', job.createdAt, job.topic, undefined, { subject: `${to}.{topic}` }),
+      ),
+    );
+  for (const target of [...(await openBoth()), ...(await openBoth())]) await target.store(job, []);
+  for (const target of await openBoth()) await target.store({ ...job, attempt: 2 }, []);
+  assert.equal(await countIn('TWO'), 2);
+});
+
+test('a message with the idempotency key of an erased one is copied once, and a late repetition not at all', async () => {
+  const topic = 'reused';
+  const [target, other] = [
+    await openTarget('REUSED', new Date(), topic),
+    await openTarget('REUSED', new Date(), topic),
+  ];
+  const erased = jobOf('erased', { topic, idempotencyKey: 'order-17' });
+  await target.store(erased, []);
+  const repeated = { ...erased, id: 'a'.repeat(64), createdAt: new Date(Date.now() + 1_000) };
+  for (const one of [target, other]) await one.store(repeated, []);
+  assert.equal(await countIn('REUSED'), 1);
+  const later = { ...repeated, id: 'b'.repeat(64), text: 'corrected' };
+  for (const one of [target, target, other]) await one.store(later, []);
+  assert.equal(await countIn('REUSED'), 2);
+});
+
+test('streams that allow no further consumer get each message once', async () => {
+  const { streams, consumers } = await manager();
+  for (const [name, limit] of Object.entries({ JOBS: { retention: 'workqueue' }, SINGLE: { max_consumers: 1 } })) {
+    await streams.add({ name, ...limit });
+    await consumers.add(name, { durable_name: 'app', ack_policy: 'explicit' });
+    const job = jobOf('once', { topic: name });
+    // A copy that the server does not recognize by its id.
+    const old = headers();
+    old.set('grapevine-id', job.id);
+    await (await manager()).jetstream().publish(name, 'once', { headers: old, msgID: `${job.id}+forgotten` });
+    const target = await openTarget(name, job.createdAt, name);
+    for (const one of [job, jobOf('another', { topic: name })]) await target.store(one, []);
+    assert.equal(await countIn(name), 2);
+  }
+});
+
+test('a stream that disappears is created again, and is recognized in paths by its new name', async () => {
+  const target = await openTarget('GONE', new Date(), 'gone');
+  const { streams } = await manager();
+  await streams.delete('GONE');
+  await until('it is stored', () => target.store(jobOf('later', { topic: 'gone' }), []).then(() => true));
+  assert.equal(await countIn('GONE'), 1);
+  await streams.delete('GONE');
+  const { created } = await streams.add({ name: 'GONE', subjects: ['gone'] });
+  assert.equal(await target.isAmong(['nats:GONE@elsewhere']), false);
+  assert.equal(await target.isAmong([`nats:GONE@${created}`]), true);
+});
+
+test('each topic of a pattern that no wildcard can express gets a subject', async () => {
+  for (const topic of ['sales-eu', 'sales-us']) {
+    await (await openTarget('SALES', new Date(), ['sales-*', topic])).store(jobOf(topic, { topic }), []);
+  }
+  assert.equal(await countIn('SALES'), 2);
+});
+
+test('mirrors get the copies, and another stream with their subject does not', async () => {
+  const target = await openTarget('ORIGINAL', new Date(), 'original');
+  const { streams } = await manager();
+  await streams.add({ name: 'MIRROR', mirror: { name: 'ORIGINAL' } });
+  await streams.add({ name: 'OTHER', subjects: ['other'] });
+  await target.store(jobOf('mirrored', { topic: 'original' }), []);
+  await until('the mirror has it', async () => (await streams.info('MIRROR')).state.messages === 1);
+  await assert.rejects(target.store(jobOf('astray', { topic: 'other' }), []));
+  assert.equal(await countIn('OTHER'), 0);
+});
+
+test('a message that a full replicated stream has refused is stored when there is room', async () => {
+  const servers = (await NatsServer.startCluster(3)).map((server) => resources.use(server));
+  const { streams } = await jetstreamManager(
+    resources.adopt(await servers[0].connect(), (one) => one.close()),
+    { checkAPI: false },
+  );
+  await until('the stream exists', () => streams.add({ name: 'FULL', num_replicas: 3, max_msgs: 1, discard: 'new' }));
+  const target = await until(() => openTarget('FULL', new Date(), 'FULL', undefined, { servers: [servers[0].url] }));
+  const store = (job) => until('it is stored', () => target.store(job, []).then(() => true));
+  await store(jobOf('fits', { topic: 'FULL' }));
+  const job = jobOf('waits', { topic: 'FULL' });
+  for (let attempt = 0; attempt < 3; attempt++) await assert.rejects(target.store(job, []));
+  await streams.update('FULL', { max_msgs: 10 });
+  await store(job);
+  assert.equal((await streams.info('FULL')).state.messages, 2);
 });

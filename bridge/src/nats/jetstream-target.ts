@@ -1,67 +1,72 @@
 import type { Job } from '@grapevine/client/connect.ts';
 import type { OutgoingConfig } from '@grapevine/shared/config/schema.ts';
-import {
-  DeliverPolicy,
-  JetStreamApiCodes,
-  JetStreamApiError,
-  type JetStreamClient,
-  type JetStreamManager,
-  jetstream,
-  jetstreamManager,
-  type StreamInfo,
-} from '@nats-io/jetstream';
-import { errors, headers, type NatsConnection } from '@nats-io/transport-node';
-import { headersOfCopy } from '../copied-headers.ts';
-import { copyIdOf } from '../copy-id.ts';
+import { JetStreamApiError, type PubAck, type StreamInfo } from '@nats-io/jetstream';
+import { errors, headers } from '@nats-io/transport-node';
+import { copyHeaders, headersOfCopy } from '../copied-headers.ts';
+import { copyIdOf, digestOf } from '../copy-id.ts';
 import { bodyOf } from '../message-body.ts';
-import { RecentIds } from '../recent-ids.ts';
 import { type Target, UnsupportedMessage } from '../target.ts';
-import { connectToNats } from './nats-connection.ts';
-import { placeOf } from './stream-place.ts';
+import { ensureStream } from './ensure-stream.ts';
+import { KnownCopies } from './known-copies.ts';
+import { NatsStream, nanosPerMs, placeOf, placePrefix, responseMs } from './nats-stream.ts';
+import { copyIn, isCopyOf, natsIdsOf } from './stored-copy.ts';
+import { covers, subjectOf, subjectsFor } from './subjects.ts';
 
 type NatsConfig = NonNullable<OutgoingConfig['nats']>;
 
-/** Longest wait for a response, in milliseconds. */
-const responseMs = 10_000;
-/** Code of the error for messages above the stream's `max_msg_size`. */
-const tooLarge = 10_054;
-/** How far the clocks of our nodes and of the NATS server may differ, in milliseconds. */
-const clockToleranceMs = 60_000;
-/** Messages in one request when the end of the stream is read back. */
-const readBackBatch = 1_000;
-const nanosPerMs = 1_000_000;
+/** Codes of the errors for messages above the stream's `max_msg_size`, and for headers above 64 KiB. */
+const tooLarge: readonly number[] = [10_054, 10_097];
+/** Code of the error with which a full stream refuses a message. */
+const notStored = 10_077;
 
-/**
- * Copies messages to a stream of NATS JetStream. The server recognizes a repeated id only for some time, usually two minutes. Whatever may
- * have been stored earlier than that, before a crash or a long outage, is therefore read back from the end of the stream first.
- */
+interface Session {
+  readonly stream: NatsStream;
+  readonly info: StreamInfo;
+}
+
+/** A message on its way to the stream. */
+interface Copy {
+  readonly message: Job;
+  readonly path: readonly string[];
+  readonly subject: string;
+  readonly copyId: string;
+}
+
+/** What earlier attempts to store a message have left open. */
+interface Doubt {
+  /** They may have stored it since this time. */
+  readonly sinceMs: number;
+  /** Whether the server would recognize the next attempt as a repetition of them, within its window for duplicates. */
+  readonly hasSameIds: boolean;
+  /** For `natsIdsOf`. */
+  readonly round: number;
+}
+
+/** The server knows the id of a message, but has not stored it. */
+class IdWithoutMessage extends Error {}
+
+/** Copies messages to a stream of NATS JetStream. */
 export class JetStreamTarget implements Target {
-  readonly place: string;
   readonly #config: NatsConfig;
+  readonly #subjects: readonly string[];
   readonly #timeoutMs: number;
-  readonly #connection: NatsConnection;
-  readonly #client: JetStreamClient;
-  /** How long the server recognizes repeated ids, in milliseconds. */
-  readonly #windowMs: number;
-  readonly #stored = new RecentIds();
-  /** When the first attempt began for messages that may or may not be stored, by id. There are no more than the route has in progress. */
-  readonly #unknown = new Map<string, number>();
-  #finding: Promise<void> | undefined;
-  /** Messages that were published earlier can have copies that are not in `#stored`. */
-  #knownSinceMs = Number.POSITIVE_INFINITY;
-  #extending: Promise<void> | undefined;
+  readonly #known = new KnownCopies();
+  /** By subject and copy id, for messages in progress. */
+  readonly #doubts = new Map<string, Doubt>();
+  /** The names that the stream has had. */
+  readonly #places = new Set<string>();
+  /** The last places that turned out to be other streams with its name. */
+  #otherPlaces = '';
+  #session: Promise<Session> | undefined;
 
-  private constructor(config: NatsConfig, connection: NatsConnection, info: StreamInfo, timeoutMs: number) {
-    this.#timeoutMs = timeoutMs;
+  private constructor(config: NatsConfig, topics: readonly string[], timeoutMs: number) {
     this.#config = config;
-    this.#connection = connection;
-    this.#client = jetstream(connection);
-    this.#windowMs = info.config.duplicate_window / nanosPerMs;
-    this.place = placeOf(info);
+    this.#subjects = subjectsFor(config.subject, topics);
+    this.#timeoutMs = timeoutMs;
   }
 
   /**
-   * Creates the stream if there is none, for the subjects of these topics or patterns. `since`: when the oldest message was published that
+   * Creates the stream whenever there is none, for the subjects of these topics or patterns. `since`: when the oldest message was published that
    * may have been stored without being settled.
    */
   static async open(
@@ -69,125 +74,131 @@ export class JetStreamTarget implements Target {
     since: Date,
     timeoutMs = responseMs,
   ): Promise<JetStreamTarget> {
-    const connection = await connectToNats(nats);
+    const target = new JetStreamTarget(nats, topics, timeoutMs);
     try {
-      const info = await ensureStream(await jetstreamManager(connection), nats, topics);
-      const target = new JetStreamTarget(nats, connection, info, timeoutMs);
-      await target.#knowSince(since.getTime());
+      await target.#connected(({ stream }) => target.#known.readBack(stream, since.getTime()));
       return target;
     } catch (error) {
-      await connection.close();
+      await target.close();
       throw error;
     }
   }
 
-  async store(message: Job, path: readonly string[]): Promise<void> {
-    const id = copyIdOf(message, path);
-    // The message was on a node that could not be reached. Its client may have published it again, to another one.
-    await this.#knowSince(message.createdAt.getTime());
-    // Half of the time, because the next attempt takes some of it as well.
-    if (Date.now() - (this.#unknown.get(id) ?? Number.POSITIVE_INFINITY) > this.#windowMs / 2)
-      await this.#findUnknown();
-    if (!this.#stored.has(id)) {
-      if (!this.#unknown.has(id)) this.#unknown.set(id, Date.now());
-      await this.#publish(id, message, path);
-      this.#stored.add(id);
+  async isAmong(places: readonly string[]): Promise<boolean> {
+    const namesakes = places.filter((place) => place.startsWith(placePrefix(this.#config.stream)));
+    const isKnown = (): boolean => namesakes.some((place) => this.#places.has(place));
+    if (namesakes.length > 0 && !isKnown() && namesakes.join() !== this.#otherPlaces) {
+      this.#places.add(placeOf(await this.#connected(({ stream }) => stream.info())));
+      this.#otherPlaces = namesakes.join();
     }
-    this.#unknown.delete(id);
+    return isKnown();
+  }
+
+  async store(message: Job, path: readonly string[]): Promise<void> {
+    const subject = subjectOf(this.#config.subject, message.topic);
+    const copy = { message, path, subject, copyId: copyIdOf(message, path) };
+    await this.#connected((session) => this.#store(copy, session));
   }
 
   async close(): Promise<void> {
-    await this.#connection.close();
+    const session = this.#session;
+    this.#session = undefined;
+    await session?.then(({ stream }) => stream.close()).catch(() => undefined);
   }
 
-  async #publish(msgID: string, message: Job, path: readonly string[]): Promise<void> {
-    const { stream: streamName, subject: template } = this.#config;
-    const subject = subjectOf(template, message.topic);
-    const copied = headers();
-    for (const [name, value] of Object.entries(headersOfCopy(message, path))) copied.set(name, value);
-    const options = { headers: copied, msgID, expect: { streamName }, timeout: this.#timeoutMs };
-    try {
-      await this.#client.publish(subject, bodyOf(message), options);
-    } catch (error) {
-      // The client rejects what is larger than the server's `max_payload`.
-      const isUnsupported = isApiError(error, tooLarge) || error instanceof errors.InvalidArgumentError;
-      if (isUnsupported) throw new UnsupportedMessage(error.message);
-      const { cause } = error as Error;
-      const isUnclaimed = cause instanceof errors.RequestError && cause.isNoResponders();
-      throw isUnclaimed ? new Error(`no stream takes messages with the subject ${subject}`) : error;
-    }
-  }
-
-  async #knowSince(sinceMs: number): Promise<void> {
-    while (sinceMs < this.#knownSinceMs) {
-      this.#extending ??= this.#readBack(sinceMs)
-        .then(() => {
-          this.#knownSinceMs = sinceMs;
-        })
-        .finally(() => {
-          this.#extending = undefined;
-        });
-      await this.#extending;
-    }
-  }
-
-  /** Finds out which of the messages are stored whose outcome is unknown, once for all of them. */
-  #findUnknown(): Promise<void> {
-    this.#finding ??= this.#readBack(Math.min(...this.#unknown.values()))
-      .then(() => {
-        for (const id of this.#unknown.keys()) this.#unknown.set(id, Date.now());
-      })
-      .finally(() => {
-        this.#finding = undefined;
-      });
-    return this.#finding;
-  }
-
-  /** Remembers the ids of the messages that were stored since a time. */
-  async #readBack(sinceMs: number): Promise<void> {
-    const consumer = await this.#client.consumers.get(this.#config.stream, {
-      deliver_policy: DeliverPolicy.StartTime,
-      opt_start_time: new Date(sinceMs - clockToleranceMs).toISOString(),
-      headers_only: true,
+  /** Connects if necessary. Any error except a refusal of the message ends the connection, so that the next call finds the stream as it is then. */
+  async #connected<Result>(work: (session: Session) => Promise<Result>): Promise<Result> {
+    this.#session ??= NatsStream.open(this.#config, this.#timeoutMs, async (stream) => {
+      const info = await ensureStream(stream, this.#subjects);
+      this.#places.add(placeOf(info));
+      return { stream, info };
     });
-    let { num_pending: left } = await consumer.info(true);
-    while (left > 0) {
-      const messages = await consumer.fetch({ max_messages: Math.min(left, readBackBatch), expires: responseMs });
-      const before = left;
-      for await (const message of messages) {
-        const id = message.headers?.get('Nats-Msg-Id');
-        if (id) this.#stored.add(id);
-        left = message.info.pending;
-      }
-      if (left === before) throw new Error('the stream does not return what it has stored');
+    const session = this.#session;
+    try {
+      return await work(await session);
+    } catch (error) {
+      if (this.#session === session && !isRefusal(error)) await this.close();
+      throw error;
     }
-    await consumer.delete();
+  }
+
+  async #store(copy: Copy, session: Session): Promise<void> {
+    const { message, subject, copyId } = copy;
+    const key = `${subject} ${copyId}`;
+    const createdMs = message.createdAt.getTime();
+    // Another instance of the bridge may have had the message.
+    const inherited = message.attempt > 1 ? { sinceMs: createdMs, hasSameIds: false, round: 0 } : undefined;
+    const doubt = this.#doubts.get(key) ?? inherited;
+    const isUnprotected = doubt !== undefined && !isRecognized(doubt, session.info);
+    // A node that could not be reached can return with an old message. Its client may have published it again, to another node.
+    if (createdMs < this.#known.sinceMs) await this.#known.readBack(session.stream, createdMs);
+    else if (isUnprotected) await this.#known.readBack(session.stream, doubt.sinceMs);
+    const known = this.#known.get(subject, copyId);
+    if (known === undefined || !isCopyOf(message, known)) {
+      const round = doubt?.round ?? 0;
+      const sinceMs = doubt === undefined || isUnprotected ? Date.now() : doubt.sinceMs;
+      try {
+        await this.#publishOnce(copy, session, round, doubt !== undefined);
+      } catch (error) {
+        const hasSameIds = !(error instanceof IdWithoutMessage);
+        if (error instanceof UnsupportedMessage) this.#doubts.delete(key);
+        else this.#doubts.set(key, { sinceMs, hasSameIds, round: hasSameIds ? round : round + 1 });
+        throw error;
+      }
+      this.#known.add({ copyId, subject, messageId: message.id, digest: digestOf(message), storedMs: Date.now() });
+    }
+    this.#doubts.delete(key);
+  }
+
+  /** Believes that the message is a duplicate only if the stream has its copy, or if it was tried before and the copy may have been consumed. */
+  async #publishOnce(copy: Copy, session: Session, round: number, wasTried: boolean): Promise<void> {
+    const { message, subject, copyId } = copy;
+    for (const natsId of natsIdsOf(copyId, subject, message, round)) {
+      const { duplicate, seq } = await publish(copy, natsId, session);
+      if (!duplicate) return;
+      // Replicated streams of NATS 2.10 remember the ids of messages that they have refused.
+      if (seq === 0) throw new IdWithoutMessage('the stream has not stored the message; it may be full');
+      const first = await session.stream.messageAt(seq);
+      if (first === undefined && wasTried) return;
+      const stored = first && copyIn(first.subject, () => first.header, first.time.getTime());
+      if (stored?.copyId === copyId && stored.subject === subject && isCopyOf(message, stored)) return;
+    }
+    // The last id names only this message and subject.
   }
 }
 
-/** Creates the stream if there is none with this name. */
-async function ensureStream(
-  { streams }: JetStreamManager,
-  { stream, subject }: NatsConfig,
-  topics: readonly string[],
-): Promise<StreamInfo> {
-  try {
-    return await streams.info(stream);
-  } catch (error) {
-    if (!isApiError(error, JetStreamApiCodes.StreamNotFound)) throw error;
-    // In subjects, `>` stands for everything that follows.
-    const subjects = new Set(topics.map((topic) => subjectOf(subject, topic.replace(/(^|\/)\*$/, '$1>'))));
-    return streams.add({ name: stream, subjects: [...subjects] });
-  }
+async function publish({ message, path, subject }: Copy, msgID: string, { stream, info }: Session): Promise<PubAck> {
+  const copied = headers();
+  for (const [name, value] of Object.entries(headersOfCopy(message, path))) copied.set(name, value);
+  copied.set(copyHeaders.subject, subject);
+  copied.set(copyHeaders.digest, digestOf(message));
+  // Another stream may take the subject. The header that prevents this is not always sent, because mirrors of NATS 2.9 refuse messages with it.
+  const isTaken = info.config.subjects?.some((filter) => covers(filter, subject));
+  const options = { headers: copied, msgID, ...(isTaken ? {} : { expect: { streamName: stream.name } }) };
+  const ack = await stream.manager
+    .jetstream()
+    .publish(subject, bodyOf(message), { ...options, timeout: stream.timeoutMs })
+    .catch((error: unknown) => Promise.reject(explained(error, subject)));
+  if (ack.stream !== stream.name)
+    throw new Error(`the stream ${ack.stream} takes messages with the subject ${subject}`);
+  return ack;
 }
 
-/** Throws `UnsupportedMessage` if the topic makes no valid subject. */
-function subjectOf(template: string, topic: string): string {
-  const subject = template.replaceAll('{topic}', topic.replaceAll('/', '.'));
-  if (subject.split('.').includes('')) throw new UnsupportedMessage(`${subject} is not a subject: a part is empty`);
-  return subject;
+function explained(error: unknown, subject: string): unknown {
+  // The library rejects what is larger than the server's `max_payload`.
+  if (error instanceof errors.InvalidArgumentError) return new UnsupportedMessage(error.message);
+  if (error instanceof JetStreamApiError && tooLarge.includes(error.code)) return new UnsupportedMessage(error.message);
+  const isUnclaimed =
+    error instanceof Error && error.cause instanceof errors.RequestError && error.cause.isNoResponders();
+  return isUnclaimed ? new Error(`no stream takes messages with the subject ${subject}`) : error;
 }
 
-function isApiError(error: unknown, code: number): error is JetStreamApiError {
-  return error instanceof JetStreamApiError && error.code === code;
+function isRefusal(error: unknown): boolean {
+  const isFull = error instanceof JetStreamApiError && error.code === notStored;
+  return isFull || error instanceof UnsupportedMessage || error instanceof IdWithoutMessage;
+}
+
+/** Half of the window, because the next attempt takes some of it as well. */
+function isRecognized({ sinceMs, hasSameIds }: Doubt, { config }: StreamInfo): boolean {
+  return hasSameIds && Date.now() - sinceMs < config.duplicate_window / nanosPerMs / 2;
 }

@@ -17,7 +17,7 @@ test('uses certificates and a credentials file', async () => {
   await connection.close();
 });
 
-test('a lost connection is opened again with the current password', async () => {
+test('a lost connection is closed, and the next one has the current password', async () => {
   await using folder = await temporaryFolder();
   const [users, passwordFile] = [join(folder.path, 'users.conf'), join(folder.path, 'password')];
   const setPassword = async (password: string): Promise<void> => {
@@ -27,15 +27,11 @@ test('a lost connection is opened again with the current password', async () => 
   await setPassword('first');
   // Such paths are relative to the server's own folder, which is beside this one.
   await using server = await NatsServer.start(`include "../${basename(folder.path)}/users.conf"`);
-  const connection = await connectToNats({ servers: [server.url], user: 'team', passwordFile });
+  const config = { servers: [server.url], user: 'team', passwordFile };
+  const connection = await connectToNats(config);
   await setPassword('second');
   await server.kill();
   await server.restart();
-  await until('it is connected', () =>
-    connection.rtt().then(
-      () => true,
-      () => false,
-    ),
-  );
-  await connection.close();
+  await until('it is closed', () => connection.isClosed());
+  await (await connectToNats(config)).close();
 });

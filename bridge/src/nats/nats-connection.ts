@@ -9,33 +9,39 @@ import {
   usernamePasswordAuthenticator,
 } from '@nats-io/transport-node';
 
-type NatsServerConfig = Pick<
+export type NatsServerConfig = Pick<
   NonNullable<OutgoingConfig['nats']>,
   'servers' | 'credentialsFile' | 'user' | 'password' | 'passwordFile' | 'token' | 'tls'
 >;
 
-/** Longest time to connect, in milliseconds. */
+/** Longest time to connect to one server, in milliseconds. */
 const connectMs = 5_000;
-const reconnectMs = 500;
 /** A connection without a response to two pings is lost. */
 const pingMs = 10_000;
 
-/** Connects to a NATS cluster. Throws if none of its servers accepts the connection; one that is lost later is opened again. */
-export async function connectToNats({ servers, tls, ...credentials }: NatsServerConfig): Promise<NatsConnection> {
-  return connect({
-    servers,
+/** The other servers of its cluster that the last connection with a configuration was told about. */
+const discovered = new WeakMap<NatsServerConfig, readonly string[]>();
+
+/**
+ * Connects to a NATS cluster. Throws if none of its servers accepts the connection. One that is lost later is closed for good: what was on its way
+ * is lost too, and the stream may be another one, so the caller has to begin again.
+ */
+export async function connectToNats(config: NatsServerConfig, timeoutMs = connectMs): Promise<NatsConnection> {
+  const { servers, tls, ...credentials } = config;
+  const connection = await connect({
+    servers: [...servers, ...(discovered.get(config) ?? [])],
     name: 'grapevine bridge',
-    timeout: connectMs,
-    reconnectTimeWait: reconnectMs,
-    maxReconnectAttempts: -1,
-    // The credentials may be corrected there.
-    ignoreAuthErrorAbort: true,
+    timeout: Math.min(timeoutMs, connectMs),
+    reconnect: false,
     pingInterval: pingMs,
     // It would collect a stack for every message, which takes a fifth of the time.
     noAsyncTraces: true,
     ...(tls === undefined ? {} : { tls: definedOnly(tls) }),
     ...credentialsOf(credentials),
   });
+  const scheme = servers.some((url) => url.startsWith('tls:')) ? 'tls' : 'nats';
+  discovered.set(config, connection.info?.connect_urls?.map((address) => `${scheme}://${address}`) ?? []);
+  return connection;
 }
 
 /** Returns credentials that are read again for each connection. */

@@ -1,6 +1,7 @@
+import { hash } from 'node:crypto';
 import type { RedisStreamConfig } from '@grapevine/shared/config/schema.ts';
 import { RESP_TYPES } from '@redis/client';
-import { maxBatch, type Source, type SourceMessage, type Start } from '../source.ts';
+import { maxBatch, type Position, type Source, type SourceMessage, type Start } from '../source.ts';
 import { contentOf } from './fields.ts';
 import { connectToRedis, explained, isReply, placeOf, type RedisConnection } from './redis-connection.ts';
 
@@ -19,26 +20,27 @@ type Entries = readonly (readonly [Buffer, readonly Buffer[]])[];
 /** Reads a stream of Redis in order. */
 export class RedisSource implements Source {
   readonly place: string;
-  readonly start: string;
+  readonly start: Position;
+  readonly isRenumbered = false;
   readonly #config: RedisStreamConfig;
   readonly #connection: RedisConnection;
   #last: string;
 
   private constructor(place: string, start: string, config: RedisStreamConfig, connection: RedisConnection) {
     this.place = place;
-    this.start = start;
+    this.start = { position: start };
     this.#last = start;
     this.#config = config;
     this.#connection = connection;
   }
 
-  /** `startAt` returns where to begin in the stream with this name. The stream need not exist yet. */
-  static async open(config: RedisStreamConfig, startAt: (place: string) => Start): Promise<RedisSource> {
+  /** The stream need not exist yet. */
+  static async open(config: RedisStreamConfig, start: Start): Promise<RedisSource> {
     const connection = await connectToRedis(config);
     try {
       const { key } = config;
       const place = await placeOf(connection, key);
-      return new RedisSource(place, await positionOf(startAt(place), key, connection), config, connection);
+      return new RedisSource(place, await positionOf(start, place, key, connection), config, connection);
     } catch (error) {
       connection.destroy();
       throw explained(error, config);
@@ -49,6 +51,7 @@ export class RedisSource implements Source {
     const { key } = this.#config;
     const messages = (await this.#read(key)).map(([id, fields]) => ({
       position: String(id),
+      mark: hash('sha256', Buffer.concat(fields)).slice(0, 16),
       subject: key,
       ...contentOf(fields),
     }));
@@ -75,7 +78,7 @@ export class RedisSource implements Source {
 }
 
 /** Returns the position before the first entry. It is never after the last one: that would look as if the stream had lost entries. */
-async function positionOf(start: Start, key: string, connection: RedisConnection): Promise<string> {
+async function positionOf(start: Start, place: string, key: string, connection: RedisConnection): Promise<string> {
   if (start === 'all') return beginning;
   const last = await lastIdOf(key, connection);
   if (start === 'new') return last;
@@ -84,7 +87,8 @@ async function positionOf(start: Start, key: string, connection: RedisConnection
     const before = `${Math.max(0, start.getTime() - 1)}-18446744073709551615`;
     return orderOf(before) < orderOf(last) ? before : last;
   }
-  if (orderOf(last) >= orderOf(start.after)) return start.after;
+  if (start.place !== place) return beginning;
+  if (orderOf(last) >= orderOf(start.position)) return start.position;
   // It was deleted or restored, or a replica without the last entries took over. There can already be new entries with earlier ids.
   return `${Math.max(0, Number.parseInt(last, 10) - rereadMs)}-0`;
 }

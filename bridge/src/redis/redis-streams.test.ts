@@ -21,9 +21,15 @@ async function openTarget(key: string) {
 }
 
 async function read(key: string, start: Start): Promise<readonly SourceMessage[]> {
-  const source = await RedisSource.open({ url: redis.url, key }, () => start);
+  const source = await RedisSource.open({ url: redis.url, key }, start);
   resources.defer(() => source.close());
   return source.next();
+}
+
+async function copied(key: string, position: string): Promise<Start> {
+  const source = await RedisSource.open({ url: redis.url, key }, 'all');
+  await source.close();
+  return { place: source.place, position };
 }
 
 test('each message is added once, although the server was killed, and is the same when it is read', async () => {
@@ -57,7 +63,7 @@ test('entries of other programs are JSON, and reading continues after a position
   const [first, second] = await read('sales', 'all');
   assert.deepEqual(JSON.parse(String(first?.body)), { item: 'crate', count: '4' });
   assert.deepEqual(first?.headers, { 'content-type': 'application/json' });
-  assert.deepEqual(await read('sales', { after: id }), [second]);
+  assert.deepEqual(await read('sales', await copied('sales', id)), [second]);
   assert.equal((await read('sales', new Date(Number.parseInt(id, 10)))).length, 2);
 });
 
@@ -65,22 +71,22 @@ test('the end of a stream is read again if it is before a position', async () =>
   await redis.ask('XADD replaced 5-0 body new');
   const bodies = async (start: Start, key = 'replaced'): Promise<string[]> =>
     (await read(key, start)).map(({ body }) => String(body));
-  assert.deepEqual(await bodies({ after: '9-0' }), ['new']);
+  assert.deepEqual(await bodies(await copied('replaced', '9-0')), ['new']);
   await redis.ask('XADD restored 1000000-0 body copied');
   await redis.ask('XADD restored 5000000-0 body last');
-  assert.deepEqual(await bodies({ after: '5000000-1' }, 'restored'), ['last']);
+  assert.deepEqual(await bodies(await copied('restored', '5000000-1'), 'restored'), ['last']);
   // A route that began at a time without any entries yet continues there.
-  const source = await RedisSource.open({ url: redis.url, key: 'replaced' }, () => new Date());
+  const source = await RedisSource.open({ url: redis.url, key: 'replaced' }, new Date());
   resources.defer(() => source.close());
   await redis.ask('XADD replaced 6-0 body newer');
-  assert.deepEqual(await bodies({ after: source.start }), ['newer']);
+  assert.deepEqual(await bodies({ place: source.place, ...source.start }), ['newer']);
 });
 
 test('a user of Redis needs few permissions to read, and signs in with the name in the URL', async () => {
   const permissions = '~sales ~grapevine:bridge +ping +get +set +xread +xinfo|stream';
   await redis.ask(`ACL SETUSER team:a on >secret ${permissions}`);
   const config = { url: redis.url.replace('//', '//team%3Aa@'), password: 'secret', key: 'sales' };
-  const source = await RedisSource.open(config, () => 'all');
+  const source = await RedisSource.open(config, 'all');
   resources.defer(() => source.close());
   assert.equal((await source.next()).length, 2);
 });

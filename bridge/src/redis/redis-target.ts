@@ -1,9 +1,8 @@
 import type { Job } from '@grapevine/client/connect.ts';
 import type { RedisStreamConfig } from '@grapevine/shared/config/schema.ts';
 import { headersOfCopy } from '../copied-headers.ts';
-import { copyIdOf } from '../copy-id.ts';
+import { copyIdOf, maxIds } from '../copy-id.ts';
 import { bodyOf } from '../message-body.ts';
-import { maxIds } from '../recent-ids.ts';
 import type { Target } from '../target.ts';
 import { bodyField } from './fields.ts';
 import { connectToRedis, explained, placeOf, type RedisConnection } from './redis-connection.ts';
@@ -38,8 +37,8 @@ export class RedisTarget implements Target {
     return new RedisTarget(config, await connect(config));
   }
 
-  get place(): string {
-    return this.#opened.place;
+  async isAmong(places: readonly string[]): Promise<boolean> {
+    return places.includes(this.#opened.place);
   }
 
   async store(message: Job, path: readonly string[]): Promise<void> {

@@ -1,0 +1,34 @@
+import type { Publication } from '@grapevine/client/connect.ts';
+import { limits } from '@grapevine/shared/contracts/limits.ts';
+import { deadLetterHeaders, deadLetterTopic, timeHeaders } from '@grapevine/shared/contracts/queue-headers.ts';
+import { longestTopicName } from '@grapevine/shared/contracts/topic-name.ts';
+import type { Draft } from './incoming-drafts.ts';
+
+/** The place and the position at which the other system has the message. */
+const originHeader = 'grapevine-dead-origin';
+/** `json` or `empty` if the dead letter does not have the form of the message. */
+const formHeader = 'grapevine-dead-form';
+/** The API's limit for the value of a header, in characters. */
+const maxOriginLength = 1_024;
+
+/**
+ * Returns the dead letter for a message of an incoming route, in forms to try in turn: as the message is, as JSON with all its parts, and without
+ * content. The cluster accepts the last one for every message. `route`: `bridge/NAME`.
+ */
+export function deadLetterForms(route: string, { publication, origin }: Draft, reason: string): readonly Publication[] {
+  const { topic, idempotencyKey, ...content } = publication;
+  const about = {
+    [deadLetterHeaders.group]: route,
+    [deadLetterHeaders.topic]: topic.slice(0, longestTopicName).toWellFormed(),
+    [deadLetterHeaders.reason]: reason.slice(0, limits.failureReason).toWellFormed(),
+    [deadLetterHeaders.attempts]: '1',
+    [originHeader]: origin.slice(-maxOriginLength),
+  };
+  const letter = { topic: deadLetterTopic(route), idempotencyKey: `${idempotencyKey}:dead` };
+  const own = Object.entries(content.headers ?? {}).filter(([name]) => !timeHeaders.includes(name));
+  return [
+    { ...content, ...letter, headers: { ...Object.fromEntries(own), ...about } },
+    { ...letter, body: content, headers: { ...about, [formHeader]: 'json' } },
+    { ...letter, body: '', headers: { ...about, [formHeader]: 'empty' } },
+  ];
+}

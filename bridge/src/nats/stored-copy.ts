@@ -1,0 +1,56 @@
+import { hash } from 'node:crypto';
+import type { Job } from '@grapevine/client/connect.ts';
+import type { MsgHdrs } from '@nats-io/transport-node';
+import { copyHeaders } from '../copied-headers.ts';
+import { digestOf, repeatMs } from '../copy-id.ts';
+
+/** What tells a copy in a stream from others. */
+export interface StoredCopy {
+  readonly copyId: string;
+  /** With which it was published. The server may store it with another one. */
+  readonly subject: string;
+  /** The id of the original. */
+  readonly messageId: string;
+  /** Empty in copies of release 0.2.0. */
+  readonly digest: string;
+  readonly storedMs: number;
+}
+
+const separator = '+';
+
+/**
+ * Returns the values for `Nats-Msg-Id` to try in turn. The server knows each of them once for the whole stream, so the copy id may belong to
+ * a copy with another subject, and the second value to an erased message with the same idempotency key. Each `round` has other values.
+ */
+export function natsIdsOf(copyId: string, subject: string, { id }: Job, round: number): readonly string[] {
+  const variant = (...parts: readonly unknown[]): string =>
+    copyId + separator + hash('sha256', JSON.stringify([round, ...parts])).slice(0, 16);
+  return [round === 0 ? copyId : variant(), variant(subject), variant(subject, id)];
+}
+
+/** Returns undefined for a message of another program. `headersOf` may throw, as the library does for headers that it cannot decode. */
+export function copyIn(
+  subject: string,
+  headersOf: () => MsgHdrs | undefined,
+  storedMs: number,
+): StoredCopy | undefined {
+  try {
+    const headers = headersOf();
+    const get = (name: string): string => headers?.get(name) ?? '';
+    const [copyId] = get('Nats-Msg-Id').split(separator);
+    const [messageId, digest] = [get(copyHeaders.id), get(copyHeaders.digest)];
+    if (!copyId || !messageId) return undefined;
+    return { copyId, subject: get(copyHeaders.subject) || subject, messageId, digest, storedMs };
+  } catch {
+    return undefined;
+  }
+}
+
+/**
+ * Whether a copy with the copy id of a message stands for that message. One that was stored before the message was published does so only if the
+ * publish was a repetition. Otherwise, it belongs to an earlier message with the idempotency key, which has been erased since.
+ */
+export function isCopyOf(message: Job, { messageId, digest, storedMs }: StoredCopy): boolean {
+  const laterMs = message.createdAt.getTime() - storedMs;
+  return messageId === message.id || laterMs <= (digest === digestOf(message) ? repeatMs : 0);
+}
