@@ -49,6 +49,12 @@ export class InOrderPublisher {
     return rejected.reduce((sum, count) => sum + count, drafts.length - intact.length);
   }
 
+  /** Publishes messages of the route about itself. Throws if one is refused. */
+  async publishOwn(messages: readonly Publication[], signal: AbortSignal): Promise<void> {
+    const [refusal] = messages.length === 0 ? [] : (await this.#refusalsOf(messages, signal)).filter(Boolean);
+    if (refusal !== undefined) throw refusal;
+  }
+
   async #publishInOrder(drafts: readonly Draft[], signal: AbortSignal): Promise<number> {
     let rejected = 0;
     for (const request of requestsOf(drafts)) {
@@ -74,7 +80,8 @@ export class InOrderPublisher {
   async #refusalsOf(messages: readonly Publication[], signal: AbortSignal): Promise<(GrapevineError | undefined)[]> {
     let refusals: (GrapevineError | undefined)[] = [];
     try {
-      const results = await this.#grapevine.publishAll(messages, { acks: this.#config.acks, signal });
+      const { acks } = this.#config;
+      const results = await this.#grapevine.publishAll(messages, { acks, requireAcks: acks > 1, signal });
       refusals = results.map(({ error }) => error);
     } catch (error) {
       if (!(error instanceof GrapevineError && causedByContent.includes(error.code))) throw error;

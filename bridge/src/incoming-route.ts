@@ -79,15 +79,13 @@ export class IncomingRoute implements Stoppable {
     const close = (): void => void source.close().catch(() => undefined);
     signal.addEventListener('abort', close);
     try {
+      const publisher = new InOrderPublisher(topic, this.#config, grapevine, log);
       const advance = async (progress: Progress): Promise<void> => {
-        const save = saved.drafts(progress);
-        const [result] = save.length === 0 ? [] : await grapevine.publishAll(save, { acks: this.#config.acks, signal });
-        if (result?.error !== undefined) throw result.error;
+        await publisher.publishOwn(saved.drafts(progress), signal);
         this.#progress = progress;
       };
       let progress = progressAt(source, before);
       await advance(progress);
-      const publisher = new InOrderPublisher(topic, this.#config, grapevine, log);
       const drafts = new IncomingDrafts(progress, this.#config.topic, cluster);
       for (let reading = source.next(); !signal.aborted; ) {
         const messages = await reading;
