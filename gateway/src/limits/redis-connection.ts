@@ -64,6 +64,11 @@ export class RedisConnection {
     return this.#client.eval(script, options);
   }
 
+  /** Replaces an open connection. The new one may lead to another server. */
+  reconnect(): void {
+    if (this.isReady) this.#client?.destroy();
+  }
+
   close(): void {
     this.#closing.abort();
     this.#client?.destroy();

@@ -9,6 +9,7 @@ import { CertificateAuthority } from '@grapevine/test/fixtures/certificates.ts';
 import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
 import { recordingLog } from '@grapevine/test/fixtures/recording-log.ts';
 import { RedisServer } from '@grapevine/test/fixtures/redis-server.ts';
+import { Relay } from '@grapevine/test/fixtures/relay.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import type { CountedIn } from './point-store.ts';
@@ -74,6 +75,27 @@ test('connects with certificates; without one, the log says what is missing', as
   await countedIn('redis', settings, { url, tls: authority.issue('gateway') });
   assert.match(await countedIn('insurance', settings, { url, tls: { caFile } }), /tls\.certFile/);
 });
+
+for (const fate of ['a replica', 'silent']) {
+  test(`after a failover, a connection whose server has become ${fate} is replaced`, async (context) => {
+    const [old, next] = await Promise.all([RedisServer.start(), RedisServer.start()]);
+    context.after(() => Promise.all([old.stop(), next.stop()]));
+    await using relay = await Relay.start(old.url);
+    const config = { url: `redis://${relay.address}`, timeoutMs: 200, gateways: 1 };
+    const points = await RedisPoints.open(config, recordingLog().log);
+    context.after(() => points.stop());
+    const store = points.open('principal', rate, 100);
+    const countsIn = (redis: RedisServer) => async (): Promise<boolean> => {
+      await store.take(crypto.randomUUID(), 1);
+      return /^\*[1-9]/.test(await redis.ask('KEYS *principal*'));
+    };
+    await until('the old server counts', countsIn(old));
+    relay.targetPort = Number(new URL(next.url).port);
+    if (fate === 'silent') relay.inject({ kind: 'silence' });
+    else await old.ask(`REPLICAOF 127.0.0.1 ${relay.targetPort}`);
+    await until('the next server counts', countsIn(next));
+  });
+}
 
 test('a lost connection is opened again with the current certificates', async () => {
   await using folder = await temporaryFolder();

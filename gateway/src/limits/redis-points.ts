@@ -63,9 +63,12 @@ export class RedisPoints implements PointSource {
       enableSnapshots: false,
     });
     this.#breaker.fallback(({ insurance, key, points }: PointRequest) => insurance.take(key, points));
-    this.#breaker.on('failure', (error: Error) => {
+    this.#breaker.on('failure', (error: NodeJS.ErrnoException) => {
       // Without a connection, a command's own error says only that.
       this.#lastReason = connection.failure ?? redisFailure(error, url);
+      // After a failover, a connection can stay open to a server that has become a replica, or that has vanished.
+      const staysSilent = error.code === 'ETIMEDOUT' && this.#breaker.halfOpen;
+      if (staysSilent || error.message.includes('READONLY')) connection.reconnect();
     });
     this.#reportChanges(log);
   }
