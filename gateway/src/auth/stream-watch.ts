@@ -18,6 +18,8 @@ export interface WatchedStream {
 
 /** Milliseconds between two checks of all streams. A stream can outlive its credential by this much. */
 const checkIntervalMs = 1_000;
+/** `UNAVAILABLE`: the key that verified the token was removed, while those of an issuer are not known yet. */
+const rejections: ReadonlySet<string> = new Set(['UNAUTHENTICATED', 'REVOKED', 'UNAVAILABLE']);
 
 /**
  * Ends streams, long polls and WebSockets when their caller's credential becomes invalid (it expired, was revoked, or its key was
@@ -50,7 +52,7 @@ export class StreamWatch {
     await Promise.all(Array.from(this.#open, (stream) => this.#check(stream)));
   }
 
-  /** Only a rejection makes a credential invalid. When the keys cannot be looked up, it stays valid. */
+  /** Only a rejection makes a credential invalid; after an unexpected error, it stays valid. */
   async #check({ credential, identity, endStream }: WatchedStream): Promise<void> {
     try {
       const current =
@@ -59,8 +61,7 @@ export class StreamWatch {
           : await this.#tokens.verify(credential.token);
       if (!identity.scopes.every((scope) => includesScope(current.scopes, scope))) endStream();
     } catch (error) {
-      if (error instanceof GrapevineError && (error.code === 'UNAUTHENTICATED' || error.code === 'REVOKED'))
-        endStream(error);
+      if (error instanceof GrapevineError && rejections.has(error.code)) endStream(error);
     }
   }
 }
