@@ -85,7 +85,7 @@ builder.mutationFields((t) => ({
   }),
   publishBatch: t.field({
     type: [PublishPayloadType],
-    description: `Publishes all messages, in order, or none; at most ${limits.publishBatch}. The largest \`acks\` and \`timeoutMs\` among them apply to all, and so does \`requireAcks\`.`,
+    description: `One node accepts all messages, in order, or none; at most ${limits.publishBatch}. Other nodes may receive them in parts. The largest \`acks\` and \`timeoutMs\` among them apply to all, and so does \`requireAcks\`.`,
     args: { input: t.arg({ type: [PublishInputType], required: true }) },
     extensions: { ...batchRules },
     resolve: (_root, { input }, context) => publish(readBatch(input), context),

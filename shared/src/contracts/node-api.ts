@@ -83,8 +83,8 @@ export const fewDrafts = z.custom<readonly unknown[]>(
 export const defaultTimeoutMs = 5_000;
 
 /**
- * `POST /v1/messages`. The author is the subject of the verified identity. Either all drafts are accepted, in order, or none. If one is
- * invalid, the problem document contains its index as `message`.
+ * `POST /v1/messages`. The author is the subject of the verified identity. Either all drafts are accepted, in order, or none. Other nodes
+ * may receive them in parts. If one is invalid, the problem document contains its index as `message`.
  */
 export const publishRequestSchema = z.strictObject({
   messages: fewDrafts.pipe(z.array(draftSchema)),
