@@ -45,3 +45,13 @@ test('limits the memory: evicts the least recently used response, and does not c
   kept.keep('large', answer('one', 1, 300_000));
   assert.equal(kept.get('large', undefined), undefined);
 });
+
+test('counts everything that a response keeps in memory', () => {
+  const kept = new ResponseCache({ stands: () => true });
+  const small = answer('one', 1);
+  const vector = new Map(Array.from({ length: 500 }, (_, i) => [String(i).padStart(32, '0'), 1]));
+  kept.keep('q', { ...small, body: Buffer.from('pooled'), states: [{ ...small.states[0], vector }] });
+  const { body } = kept.get('q', undefined);
+  assert.deepEqual([body.toString(), body.buffer.byteLength], ['pooled', 6]);
+  assert.ok(kept.bytes > 500 * 32);
+});

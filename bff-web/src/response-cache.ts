@@ -21,6 +21,8 @@ const maxBytes = 32 * 1024 * 1024;
 const maxAnswerBytes = 256 * 1024;
 /** Approximate memory of a cached response in addition to its body and key. */
 const overheadBytes = 1_000;
+/** The same for each origin of a page, in its token and its vector. */
+const originBytes = 150;
 
 /** Caches responses until one of the topics changes from which they were built. The least recently used ones are evicted first. */
 export class ResponseCache {
@@ -51,7 +53,10 @@ export class ResponseCache {
     this.#drop(key);
     const bytes = weigh(key, answer);
     if (bytes > maxAnswerBytes) return;
-    this.#answers.set(key, answer);
+    // A small buffer is a part of Node's shared pool, and would keep all of it in memory.
+    const body = Buffer.allocUnsafeSlow(answer.body.length);
+    answer.body.copy(body);
+    this.#answers.set(key, { ...answer, body });
     this.#bytes += bytes;
     for (const oldest of this.#answers.keys()) {
       if (this.#bytes <= maxBytes) break;
@@ -67,7 +72,8 @@ export class ResponseCache {
   }
 }
 
-function weigh(key: string, { body }: CachedResponse): number {
+function weigh(key: string, { body, states }: CachedResponse): number {
+  const origins = states.reduce((sum, { vector }) => sum + vector.size, 0);
   // Text takes up to two bytes per character.
-  return 2 * key.length + body.length + overheadBytes;
+  return 2 * key.length + body.length + origins * originBytes + overheadBytes;
 }
