@@ -7,6 +7,8 @@ import { type ServiceUnderTest, startServiceUnderTest } from './service.fixture.
 let service: ServiceUnderTest;
 before(async () => {
   service = await startServiceUnderTest(1);
+  // The first call to a node is slow. The deadline has to pass after a stream has begun.
+  await service.messages().list({ topic: 'quiet' });
 });
 after(() => service.stop());
 
@@ -23,7 +25,7 @@ for (const { path, message, isEnded } of streams) {
   test(`${path} ends with DEADLINE_EXCEEDED after the client's timeout`, { timeout: 30_000 }, async (context) => {
     const session = connect(service.url);
     context.after(() => session.destroy());
-    const headers = { 'content-type': 'application/grpc', 'grpc-timeout': '200m', ...service.identity() };
+    const headers = { 'content-type': 'application/grpc', 'grpc-timeout': '500m', ...service.identity() };
     const stream = session.request({ ':method': 'POST', ':path': path, ...headers }).resume();
     if (isEnded || message !== '') stream.write(Buffer.from([0, 0, 0, 0, message.length, ...Buffer.from(message)]));
     if (isEnded) stream.end();
