@@ -22,6 +22,9 @@ interface SizeRequest {
  * Prevents a node from writing before it knows that its own log is complete. A disk restored from a backup lacks the
  * newest entries. Writing would reuse their sequence numbers and fork the log. So the node first asks its peers how
  * much of its log they have. Only responses to these requests count, because other messages may be old or replayed.
+ *
+ * This protects only while the peers are reachable. A node that can tell that it is a copy takes a new origin instead
+ * (`own-origin.ts`).
  */
 export class AmnesiaGuard {
   readonly #requests = new Map<string, SizeRequest>();

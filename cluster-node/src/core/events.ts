@@ -4,7 +4,7 @@ import type { Segment } from '../wire/segment.ts';
 import type { RefusalReason } from './log-tips.ts';
 import type { EntryDraft, LogPosition, Placement } from './writer.ts';
 
-/** Messages to publish, all or none. */
+/** Messages that this node commits together, all or none. They may span segments, which replicate separately. */
 export interface PublishOrder {
   /** Chosen by the caller to identify the result. */
   readonly ticket: number;

@@ -77,3 +77,12 @@ describe('the writer', () => {
     assert.equal(writer.offer(publish(4_000)), false);
   });
 });
+
+it('a publish is committed at once, but may span segments even if it is small', () => {
+  const origin = new TestOrigin(1);
+  const lengths = (segments: readonly { entries: readonly unknown[] }[]) =>
+    segments.map(({ entries }) => entries.length);
+  assert.deepEqual(lengths(origin.write(draft(40_000), draft(40_000), draft(40_000))), [1, 1, 1]);
+  origin.writer.offer({ ticket: 9, drafts: Array.from({ length: 255 }, () => draft()), acks: 1, deadlineMs: 0 });
+  assert.deepEqual(lengths(origin.write(draft(), draft())), [256, 1]);
+});

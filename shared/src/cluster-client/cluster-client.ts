@@ -148,7 +148,8 @@ export class ClusterClient implements Stoppable {
   }
 
   /**
-   * Publishes all messages, in order, or none. Retries at another node only if the first one certainly did not store them, or if every
+   * One node accepts all messages, in order, or none; others may receive them in parts.
+   * Retries at another node only if the first one certainly did not store them, or if every
    * message has an idempotency key. Publishes with the same key go to the same node while it is available, from every BFF, so that two nodes
    * rarely accept the same key at the same time. With `affinity`, all requests with the same text do.
    *
