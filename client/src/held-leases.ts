@@ -2,7 +2,9 @@ import type { Api } from './api.ts';
 
 interface Lease {
   /** Undefined once the job has returned, and only waits for its settlement. */
-  lost: AbortController | undefined;
+  onLost: (() => void) | undefined;
+  /** When it ends, as `Date.now()`. */
+  endsAtMs: number;
   expiry: ReturnType<typeof setTimeout> | undefined;
 }
 
@@ -27,20 +29,20 @@ export class HeldLeases {
     return this.#leases.size;
   }
 
-  /** Returns a signal that is aborted when the lease ends. */
-  add(receipt: string, leaseMs: number): AbortSignal {
-    const lost = new AbortController();
-    this.#leases.set(receipt, { lost, expiry: undefined });
+  /** Calls `onLost` once if the lease ends before the job does. */
+  add(receipt: string, leaseMs: number, onLost: () => void): void {
+    this.#leases.set(receipt, { onLost, endsAtMs: 0, expiry: undefined });
     this.#renew(receipt, leaseMs);
     // A third leaves time for several attempts.
     if (this.#next === undefined) this.#extendAfter(leaseMs / 3, leaseMs / 3);
-    return lost.signal;
   }
 
-  /** The job has returned, so its signal is not aborted any more. */
+  /** The job has returned. If it has blocked the thread, no timer could tell that its lease has ended. */
   finish(receipt: string): void {
     const lease = this.#leases.get(receipt);
-    if (lease !== undefined) lease.lost = undefined;
+    if (lease === undefined) return;
+    if (Date.now() >= lease.endsAtMs) lose(lease);
+    lease.onLost = undefined;
   }
 
   delete(receipt: string): void {
@@ -82,6 +84,13 @@ export class HeldLeases {
     const lease = this.#leases.get(receipt);
     if (lease === undefined) return;
     clearTimeout(lease.expiry);
-    lease.expiry = setTimeout(() => lease.lost?.abort(), leaseMs);
+    lease.endsAtMs = Date.now() + leaseMs;
+    lease.expiry = setTimeout(() => lose(lease), leaseMs);
   }
+}
+
+function lose(lease: Lease): void {
+  const { onLost } = lease;
+  lease.onLost = undefined;
+  onLost?.();
 }

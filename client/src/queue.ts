@@ -7,6 +7,8 @@ export interface WorkOptions {
   readonly concurrency?: number;
   /** Ends the work: no further jobs start, and `work` returns when those in progress are settled. */
   readonly signal?: AbortSignal;
+  /** Called when the lease of a job ends before the job does. The error says why, and what to do. Default: `console.warn`. */
+  readonly onLeaseLost?: (error: Error, job: Job) => void;
 }
 
 /** Settings of a group. Those that are left out stay as they are. */
@@ -108,7 +110,7 @@ export class Queue {
    */
   async work<Body = unknown>(
     handle: (job: Job<Body>) => unknown,
-    { concurrency = 1, signal }: WorkOptions = {},
+    { concurrency = 1, signal, onLeaseLost = ({ message }) => console.warn(message) }: WorkOptions = {},
   ): Promise<void> {
     // Otherwise, every job would fail until it is a dead letter.
     if (typeof handle !== 'function') {
@@ -117,18 +119,9 @@ export class Queue {
     if (!(Number.isInteger(concurrency) && concurrency >= 1 && concurrency <= maxConcurrency)) {
       throw new RangeError(`Expected a concurrency from 1 to ${maxConcurrency}, found ${concurrency}.`);
     }
-    const stop = new AbortController();
-    const abort = (): void => stop.abort();
     const signals = signal === undefined ? [this.#closed] : [this.#closed, signal];
-    for (const one of signals) {
-      one.addEventListener('abort', abort);
-      if (one.aborted) abort();
-    }
-    try {
-      await new Worker(this.#api, this.#group, handle as (job: Job) => unknown, stop).run(concurrency);
-    } finally {
-      for (const one of signals) one.removeEventListener('abort', abort);
-    }
+    const handlers = { handle: handle as (job: Job) => unknown, onLeaseLost };
+    await new Worker(this.#api, this.#group, handlers, signals).run(concurrency);
   }
 
   #call(method: string, body: object, signal = this.#closed): Promise<unknown> {

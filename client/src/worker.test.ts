@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { getEventListeners } from 'node:events';
 import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import { connect } from './connect.ts';
@@ -27,6 +28,8 @@ function workerWith(t, respond, handle, token = 'token') {
     return new Promise((_resolve, reject) => signal.addEventListener('abort', () => reject(signal.reason)));
   };
   const errors = [];
+  const lost = [];
+  const onLeaseLost = ({ message }) => lost.push(message);
   const client = connect({
     url: 'http://gateway.invalid',
     token,
@@ -39,7 +42,7 @@ function workerWith(t, respond, handle, token = 'token') {
       if (left > 0) t.mock.timers.tick(500);
     }
   };
-  return { client, calls, errors, pass, working: client.queue('jobs').work(handle) };
+  return { client, calls, errors, pass, working: client.queue('jobs').work(handle, { onLeaseLost }), lost };
 }
 
 /** A worker with a job that never ends. */
@@ -98,6 +101,31 @@ test('the signal of a job that has returned is not aborted', async (t) => {
   const { calls, pass } = workerWith(t, respond, ({ signal }) => signals.push(signal));
   await pass(11_000);
   assert.deepEqual([calls.Extend, signals[0].aborted], [1, false]);
+});
+
+test('a job that blocks its thread beyond its lease is reported, and its next attempt is not run', async (t) => {
+  const signals = [];
+  const respond = (method, call) => {
+    if (method !== 'Lease') return { results: [], leaseMs: [] };
+    return call <= 2 ? { jobs: [{ ...jobOf(`${call}`), attempt: call }] } : stalls;
+  };
+  const { calls, lost, pass } = workerWith(t, respond, ({ signal }) => {
+    signals.push(signal);
+    t.mock.timers.setTime(Date.now() + 40_000);
+  });
+  await pass(2_000);
+  assert.deepEqual([signals.map(({ aborted }) => aborted), calls.Settle, lost.length], [[true], 2, 1]);
+  assert.match(lost[0], /blocks its thread/);
+});
+
+test('workers put no listeners on a signal that they share', async (t) => {
+  const { client, pass } = workerWith(t, () => stalls, assert.fail);
+  const stop = new AbortController();
+  const working = Array.from({ length: 12 }, () => client.queue('jobs').work(assert.fail, { signal: stop.signal }));
+  assert.deepEqual(getEventListeners(stop.signal, 'abort'), []);
+  stop.abort();
+  await pass(2_000);
+  await Promise.all(working);
 });
 
 test('a late response to an extension does not replace a newer one', async (t) => {

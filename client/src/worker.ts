@@ -3,6 +3,7 @@ import { GrapevineError } from './client-error.ts';
 import { HeldLeases } from './held-leases.ts';
 import { type Job, JobRejected, RetryLater } from './job.ts';
 import { messageDataOf, messageFrom, type ServiceMessage } from './message.ts';
+import { LateSuccesses } from './worker-late-successes.ts';
 
 interface JobData {
   readonly message: ServiceMessage;
@@ -21,6 +22,12 @@ interface Settlement {
   readonly delayMs?: number;
 }
 
+/** The functions of the application. */
+export interface JobHandlers {
+  readonly handle: (job: Job) => unknown;
+  readonly onLeaseLost: (error: Error, job: Job) => void;
+}
+
 /** Most jobs in one call, and therefore most that a worker has, until they are settled. */
 export const maxConcurrency = 100;
 /** How long the server waits for a job before it responds, in milliseconds. Below the limits of proxies on the way. */
@@ -35,8 +42,10 @@ const maxReasonLength = 200;
 export class Worker {
   readonly #api: Api;
   readonly #group: string;
-  readonly #handle: (job: Job) => unknown;
-  readonly #stop: AbortController;
+  readonly #handlers: JobHandlers;
+  readonly #failed = new AbortController();
+  readonly #stop: AbortSignal;
+  readonly #lateSuccesses = new LateSuccesses();
   readonly #leases: HeldLeases;
   /** Jobs whose function has not returned yet. The others only wait for their settlement. */
   #active = 0;
@@ -47,16 +56,17 @@ export class Worker {
   #failure: unknown;
   #changed: () => void = () => undefined;
 
-  constructor(api: Api, group: string, handle: (job: Job) => unknown, stop: AbortController) {
+  /** Each of `signals` ends the work. They get no listeners, of which Node allows only ten without a warning. */
+  constructor(api: Api, group: string, handlers: JobHandlers, signals: readonly AbortSignal[]) {
     this.#api = api;
     this.#group = group;
-    this.#handle = handle;
-    this.#stop = stop;
+    this.#handlers = handlers;
+    this.#stop = AbortSignal.any([...signals, this.#failed.signal]);
     this.#leases = new HeldLeases(api, group);
   }
 
   async run(concurrency: number): Promise<void> {
-    const { signal } = this.#stop;
+    const signal = this.#stop;
     while (!signal.aborted) {
       const count = Math.min(concurrency - this.#active, maxConcurrency - this.#leases.size);
       if (count > 0 && !this.#isRateLimited) await this.#fetch(count);
@@ -71,7 +81,7 @@ export class Worker {
   }
 
   async #fetch(count: number): Promise<void> {
-    const { signal } = this.#stop;
+    const signal = this.#stop;
     const call = new AbortController();
     const startMs = Date.now();
     let timer: ReturnType<typeof setTimeout> | undefined;
@@ -112,17 +122,19 @@ export class Worker {
 
   async #process({ message, receipt, fencingToken, attempt, leaseMs, idempotencyKey }: JobData): Promise<void> {
     this.#active++;
+    const lost = new AbortController();
     const job = {
       ...messageFrom(messageDataOf(message)),
       text: message.body,
       attempt,
       fencingToken: BigInt(fencingToken),
       idempotencyKey: idempotencyKey || undefined,
-      signal: this.#leases.add(receipt, leaseMs),
+      signal: lost.signal,
     };
+    this.#leases.add(receipt, leaseMs, () => this.#lose(job, lost));
     let settlement: Settlement = { receipt, outcome: 'OUTCOME_DONE' };
     try {
-      await this.#handle(job);
+      if (!this.#lateSuccesses.take(job)) await this.#handlers.handle(job);
     } catch (error) {
       const outcome = error instanceof JobRejected ? 'OUTCOME_REJECT' : 'OUTCOME_RETRY';
       const reason = reasonFor(error);
@@ -131,9 +143,24 @@ export class Worker {
     }
     this.#active--;
     this.#leases.finish(receipt);
+    if (lost.signal.aborted && settlement.outcome === 'OUTCOME_DONE') this.#lateSuccesses.add(job);
     this.#unsent.push(settlement);
     this.#sending ??= this.#send();
     this.#changed();
+  }
+
+  #lose(job: Job, lost: AbortController): void {
+    const error = new Error(
+      `The lease of the job ${job.id} of ${this.#group} ended before the job did, so another worker may repeat it. If the job blocks its ` +
+        'thread, the lease cannot be extended: move that work to a worker thread or an asynchronous child process, or raise ' +
+        'node.queues.leaseMs. Otherwise, check the connection to the cluster.',
+    );
+    lost.abort(error);
+    try {
+      this.#handlers.onLeaseLost(error, job);
+    } catch (thrown) {
+      this.#fail(thrown);
+    }
   }
 
   /** Settlements that are made while others are sent share the next call. */
@@ -168,7 +195,7 @@ export class Worker {
 
   #fail(error: unknown): void {
     this.#failure ??= error;
-    this.#stop.abort();
+    this.#failed.abort();
   }
 
   /** Resolves when a job is done or settled, or `signal` is aborted. */
