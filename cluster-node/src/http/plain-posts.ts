@@ -1,4 +1,5 @@
 import { watermarksHeader } from '@grapevine/shared/contracts/headers.ts';
+import { leaseCallHeader } from '@grapevine/shared/contracts/queue-api.ts';
 import { closeSignal } from '@grapevine/shared/http/disconnect-signal.ts';
 import type { HttpResponse } from '@grapevine/shared/http/http-exchange.ts';
 import { parseJson } from '@grapevine/shared/http/parse-json.ts';
@@ -119,7 +120,8 @@ function workerRoute(workers: WorkerActions, url: string): PostRoute | undefined
     async respond({ request, response, identity }) {
       requireScope(identity, 'queues:work');
       const signal = closeSignal(request.socket);
-      const body = await workers[action]({ identity, group, body: parseJson(request.body), signal });
+      const call = request.headers[leaseCallHeader];
+      const body = await workers[action]({ identity, group, body: parseJson(request.body), call, signal });
       if (!signal.aborted) sendJson(response, 200, body);
     },
   };

@@ -2,6 +2,7 @@ import {
   type GroupReport,
   groupNameSchema,
   groupSettingsSchema,
+  leaseCallHeader,
   replayRequestSchema,
 } from '@grapevine/shared/contracts/queue-api.ts';
 import { topicOfSegment } from '@grapevine/shared/contracts/topic-name.ts';
@@ -66,7 +67,13 @@ export function queueRoutes(queues: QueueService, workers: WorkerActions): Route
   });
   for (const action of workerActions) {
     const use = post((name, request, signal) =>
-      workers[action]({ identity: identityOf(request), group: name, body: request.body, signal }),
+      workers[action]({
+        identity: identityOf(request),
+        group: name,
+        body: request.body,
+        call: request.headers[leaseCallHeader],
+        signal,
+      }),
     );
     resource(router, `${group}/${action}`, use);
   }

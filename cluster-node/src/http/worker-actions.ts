@@ -1,10 +1,13 @@
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type { PublishBatchResponse } from '@grapevine/shared/contracts/publish-batch.ts';
 import {
+  abandonRequestSchema,
   type ExtendResponse,
   extendRequestSchema,
   groupNameSchema,
   type LeaseResponse,
+  leaseCallHeader,
+  leaseCallSchema,
   leaseRequestSchema,
   type SettleRequest,
   type SettleResponse,
@@ -21,7 +24,7 @@ import { requireGroupAccess } from './queue-access.ts';
 import { type BatchRoute, type Outcome, type RequestBatchOptions, type Run, respondToEach } from './request-batch.ts';
 
 /** The requests that workers send all the time, by the last part of their path: `POST /v1/queues/GROUP/ACTION`. */
-export const workerActions = ['lease', 'settle', 'work', 'extend'] as const;
+export const workerActions = ['lease', 'settle', 'work', 'extend', 'abandon'] as const;
 
 /** What a worker wants of a group. */
 export interface WorkerRequest {
@@ -29,12 +32,16 @@ export interface WorkerRequest {
   readonly group: string;
   /** Parsed JSON, not validated yet. */
   readonly body: unknown;
+  /** The header `leaseCallHeader`, not validated yet. */
+  readonly call?: unknown;
   /** Aborted when the worker has disconnected. */
   readonly signal: AbortSignal;
 }
 
 /** In a batch, each worker gets one job at most, because the jobs of all are in one response. */
 const singleWorkSchema = workRequestSchema.extend({ count: z.literal(1).default(1), waitMs: z.literal(0).default(0) });
+
+const callSchema = leaseCallSchema.optional();
 
 interface SingleWork extends SettleRequest {
   readonly group: string;
@@ -52,10 +59,10 @@ export class WorkerActions
     this.#batches = batches;
   }
 
-  async lease({ identity, group, body, signal }: WorkerRequest): Promise<LeaseResponse> {
+  async lease({ identity, group, body, call, signal }: WorkerRequest): Promise<LeaseResponse> {
     const wait = parseInput(leaseRequestSchema, body, 'request');
     requireGroupAccess(identity, group, await this.#queues.topicsOf(group));
-    return this.#lease(identity, group, { ...wait, signal });
+    return this.#lease(identity, group, { ...wait, signal, call: parseInput(callSchema, call, leaseCallHeader) });
   }
 
   async settle({ identity, group, body }: WorkerRequest): Promise<SettleResponse> {
@@ -68,6 +75,13 @@ export class WorkerActions
     const { receipts } = parseInput(extendRequestSchema, body, 'request');
     requireGroupAccess(identity, group, await this.#queues.topicsOf(group));
     return this.#queues.extend(group, receipts);
+  }
+
+  async abandon({ identity, group, body }: WorkerRequest): Promise<object> {
+    const { calls } = parseInput(abandonRequestSchema, body, 'request');
+    requireGroupAccess(identity, group, await this.#queues.topicsOf(group));
+    await this.#queues.abandon(group, calls);
+    return {};
   }
 
   /** Settles jobs and leases the next ones. */
@@ -106,13 +120,14 @@ export class WorkerActions
   }
 
   async #work(
-    { identity, group, signal }: Omit<WorkerRequest, 'body'>,
+    { identity, group, call, signal }: Omit<WorkerRequest, 'body'>,
     { settlements, count, waitMs }: z.output<typeof workRequestSchema>,
   ): Promise<WorkResponse> {
+    const wait = { count, waitMs, signal, call: parseInput(callSchema, call, leaseCallHeader) };
     requireGroupAccess(identity, group, await this.#queues.topicsOf(group));
     const { results } = await this.#queues.settle(group, { settlements });
     // The worker has to learn what was settled. Its next request reports the error if that persists.
-    const { jobs } = await this.#lease(identity, group, { count, waitMs, signal }).catch(() => ({ jobs: [] }));
+    const { jobs } = await this.#lease(identity, group, wait).catch(() => ({ jobs: [] }));
     return { results, jobs };
   }
 

@@ -22,12 +22,7 @@ interface Stored {
 const maxNewer = 1_000;
 
 /** Whether a message was erased, or is repeated but has no runs from the time `runMs` on. False while it is damaged. */
-export function isGone(
-  stored: Stored,
-  group: string,
-  { origin, seq }: Place,
-  runMs = Number.POSITIVE_INFINITY,
-): boolean {
+export function isGone(stored: Stored, group: string, { origin, seq }: Place, runMs: number): boolean {
   const found = unlessDamaged(() => stored.views.entry(origin, seq) ?? 'erased');
   if (found === undefined || found === 'erased') return found === 'erased';
   if (repetitionOf(found.entry.headers) === undefined) return false;
@@ -39,12 +34,7 @@ export function isGone(
  * message replaces only the runs after its publication, where its own begin. While the answer is in damaged data, the repetition continues,
  * because its end is final.
  */
-export function isReplaced(
-  { store, views }: Stored,
-  group: string,
-  repeated: LocalEntry,
-  runMs = Number.POSITIVE_INFINITY,
-): boolean {
+function isReplaced({ store, views }: Stored, group: string, repeated: LocalEntry, runMs: number): boolean {
   const { topic, key } = repeated;
   // Another message owns its idempotency key, and is repeated instead.
   if (isHidden(store, repeated)) return true;

@@ -62,7 +62,7 @@ export interface QueueDriverParts {
   readonly node: QueueNode;
   /** Everything that is flushed. */
   readonly store: KeyValueReader;
-  readonly views: Pick<Views, 'entry' | 'locate'>;
+  readonly views: Pick<Views, 'entry' | 'locate' | 'hasEnded'>;
   readonly reader: MessageReader;
   /** From which `reader` takes new messages. */
   readonly recent: Pick<RecentMessages, 'add'>;
@@ -334,7 +334,7 @@ export class QueueDriver implements Stoppable {
     const times = { voteMs, leaseMs: options.leaseMs, maxLeaseMs, retryMs, checkpointEvery };
     return new Queues(
       { ...options, ...times, hasLostData: options.hasLostVotes || wasRestored },
-      { reader, random, isGone: (group, place) => isGone(this.#parts, group, place) },
+      { reader, random, isGone: (group, place, runMs) => isGone(this.#parts, group, place, runMs) },
     );
   }
 

@@ -19,6 +19,8 @@ export interface LeaseWait {
   readonly waitMs: number;
   /** Aborted when the worker has disconnected. */
   readonly signal: AbortSignal;
+  /** The id of the request, to which `abandon` can refer. */
+  readonly call?: string | undefined;
 }
 
 /** Whether a caller may see a group, which reads these topics. */
@@ -39,6 +41,8 @@ export interface QueueService {
   lease(group: string, wait: LeaseWait): Promise<LeaseResponse>;
   settle(group: string, request: SettleRequest): Promise<SettleResponse>;
   extend(group: string, receipts: readonly string[]): Promise<ExtendResponse>;
+  /** Takes back the jobs of requests whose responses have reached no worker, and ends those that still wait. */
+  abandon(group: string, calls: readonly string[]): Promise<void>;
   /** Changes settings. Throws `GROUP_IN_USE` if the group exists with other topics or another order. */
   define(group: string, settings: GroupSettings): Promise<void>;
   /** Ends a group. Throws `NO_GROUP` if there is none, and so do the other methods until the group is defined again. */

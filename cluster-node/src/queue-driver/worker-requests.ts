@@ -21,7 +21,7 @@ import { preferredOwner, slotOf } from '../queues/slots.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import { messageJson } from '../views/message-json.ts';
 import type { CompleteEntry } from '../views/stored-entry.ts';
-import { isReplaced } from './gone-messages.ts';
+import { isGone } from './gone-messages.ts';
 import { GroupReports } from './group-reports.ts';
 import { type Found, JobMessages, type JobMessagesParts } from './job-messages.ts';
 import type { QueueDriver, QueueNode, QueueRequest, QueueResponse } from './queue-driver.ts';
@@ -78,17 +78,17 @@ export class WorkerRequests implements QueueService {
     // A node that has just started still reads the records of the queues.
     while (!driver.hasStarted && performance.now() < deadlineMs) await pause(retryMs);
     const state = driver.queues.state(group);
-    const exists = state !== undefined && !state.isEmpty && !state.isRemoved;
+    const exists = state?.isNew === false;
     return (exists ? undefined : ifNew) ?? state?.rules.topics ?? [group];
   }
 
-  async lease(group: string, { count, waitMs, signal }: LeaseWait): Promise<LeaseResponse> {
+  async lease(group: string, { count, waitMs, signal, call }: LeaseWait): Promise<LeaseResponse> {
     const deadlineMs = performance.now() + waitMs;
     const leftMs = (): number => Math.max(0, deadlineMs - performance.now());
     const signals = [signal, this.#stop.signal];
     for (;;) {
       const timeoutMs = (): number => (this.#parts.driver.isWorthWaiting(group) ? leftMs() : 0);
-      const request = (): QueueRequest => ({ type: 'lease', group, count, timeoutMs: timeoutMs() });
+      const request = (): QueueRequest => ({ type: 'lease', group, count, timeoutMs: timeoutMs(), call });
       const response = await this.#request(request, waitMs, signals);
       const deliveries = response.type === 'leased' ? response.deliveries : [];
       const topics = this.#parts.driver.queues.state(group)?.rules.topics ?? [];
@@ -113,6 +113,10 @@ export class WorkerRequests implements QueueService {
   async extend(group: string, receipts: readonly string[]): Promise<ExtendResponse> {
     const response = await this.#confirmed({ type: 'extend', group, receipts: receipts.map(parseReceipt) });
     return { leaseMs: response.type === 'extended' ? [...response.leaseMs] : [] };
+  }
+
+  async abandon(group: string, calls: readonly string[]): Promise<void> {
+    await this.#confirmed({ type: 'abandon', group, calls });
   }
 
   async define(group: string, { topics, skipBeforeMs, ...rules }: GroupSettings): Promise<void> {
@@ -194,7 +198,9 @@ export class WorkerRequests implements QueueService {
       const error = this.#errorOf(group, response);
       const patienceMs = error.code === 'UNAVAILABLE' ? Math.max(waitMs, ownerWaitMs) : ownerWaitMs;
       const isTemporary = error.code === 'UNAVAILABLE' || error.code === 'NO_QUORUM';
-      const isEnded = signals.some(({ aborted }) => aborted);
+      // The next owner may know of leases for this request. An error makes the BFF abandon them.
+      const mayHaveLeased = attempt.type === 'lease' && response.why === 'not-confirmed';
+      const isEnded = mayHaveLeased || signals.some(({ aborted }) => aborted);
       if (!isTemporary || isEnded || performance.now() - startedMs >= patienceMs) throw error;
       await pause(pauseMs, undefined, { signal: AbortSignal.any([...signals]) }).catch(() => undefined);
     }
@@ -245,11 +251,11 @@ export class WorkerRequests implements QueueService {
   /** Returns undefined for a message that cannot be delivered: it was erased since, or has to be repaired first. */
   #jobOf(group: string, delivery: Delivery, stored: Found<CompleteEntry>): Job | undefined {
     const { token, attempt, runMs, leaseMs } = delivery;
-    const isGone =
+    const hasEnded =
       stored === undefined ||
-      (stored !== 'damaged' && runMs !== undefined && isReplaced(this.#parts, group, stored.entry));
-    if (isGone || stored === 'damaged') {
-      const outcome: Outcome = { kind: isGone ? 'gone' : 'unreadable' };
+      (stored !== 'damaged' && runMs !== undefined && isGone(this.#parts, group, delivery, runMs));
+    if (hasEnded || stored === 'damaged') {
+      const outcome: Outcome = { kind: hasEnded ? 'gone' : 'unreadable' };
       void this.#parts.driver.request({ type: 'settle', group, settlements: [{ receipt: delivery, outcome }] });
       return undefined;
     }

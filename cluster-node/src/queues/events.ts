@@ -84,7 +84,11 @@ export type QueueEvent =
       readonly group: string;
       readonly count: number;
       readonly timeoutMs: number;
+      /** An id of 16 hexadecimal digits, to which `abandon` can refer. */
+      readonly call?: string | undefined;
     }
+  /** The responses to these `lease` events have reached no worker, and never will. Its result is `settled`. */
+  | { readonly type: 'abandon'; readonly ticket: number; readonly group: string; readonly calls: readonly string[] }
   /** The worker of a `lease` event does not wait any more. */
   | { readonly type: 'cancel'; readonly ticket: number; readonly group: string }
   | {

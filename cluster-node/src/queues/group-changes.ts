@@ -1,8 +1,9 @@
 import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
+import type { Now } from '../core/ports.ts';
 import type { QueueEvent, Refusal } from './events.ts';
 import type { GroupQueue } from './group-queue.ts';
 import type { MessageReader } from './message.ts';
-import { type GroupRecord, type GroupRules, type LogRanges, noReplay, type Token } from './records.ts';
+import type { GroupRecord, GroupRules, LogRanges, Token } from './records.ts';
 
 /** A request that changes a group as a whole. */
 export type Change = Extract<QueueEvent, { type: 'define' | 'remove' | 'replay' }>;
@@ -23,7 +24,7 @@ export interface ChangePlan {
 }
 
 export interface ChangePorts {
-  readonly queue: Pick<GroupQueue, 'state' | 'isIdle' | 'exists'>;
+  readonly queue: Pick<GroupQueue, 'state' | 'isIdle' | 'exists' | 'leaseRecords'>;
   readonly reader: Pick<MessageReader, 'before'>;
   /** The sizes of the logs. */
   readonly applied: Vector;
@@ -34,21 +35,25 @@ export interface ChangePorts {
 export const responseTo = { define: 'defined', remove: 'removed', replay: 'replayed' } as const;
 
 /** Returns the records for a change, or why it is refused. The state of the group has to include all earlier changes. */
-export function planChange(change: Change, ports: ChangePorts): ChangePlan | Refusal {
+export function planChange(change: Change, ports: ChangePorts, now: Now): ChangePlan | Refusal {
   if (change.type === 'define') return planDefinition(change, ports);
-  return change.type === 'remove' ? planRemoval(ports) : planReplay(change.fromMs, ports);
+  return change.type === 'remove' ? planRemoval(ports) : planReplay(change.fromMs, ports, now);
+}
+
+/** Returns the records that keep a change of an earlier owner from taking effect if this one does not know it. */
+export function planRestatement({ queue: { state }, applied, nextToken }: ChangePorts): ChangePlan {
+  return { records: state.restatement(nextToken(), applied.keys()), changes: 'reading' };
 }
 
 function planDefinition(change: Extract<Change, { type: 'define' }>, ports: ChangePorts): ChangePlan | Refusal {
   const { state, isIdle } = ports.queue;
-  const { group, isRemoved } = state;
-  const isNew = state.isEmpty || isRemoved;
+  const { group, isRemoved, isNew } = state;
   const rules = { ...(isRemoved ? state.usualRules : state.rules), ...change.rules };
   const readsOtherwise = !isSameReading(state.rules, rules);
   if (readsOtherwise && (!isIdle || (state.hasProgress && !isRemoved))) return 'different-topics';
   const records: GroupRecord[] = [{ kind: 'define', group, token: ports.nextToken(), rules }];
   // What the removed group has settled does not matter to the new one.
-  const replay = isRemoved ? ports.nextToken() : noReplay;
+  const replay = isRemoved ? ports.nextToken() : state.replay;
   if (isRemoved) records.push(...state.replayRecords(replay, publishedSince(0, ports)), state.holdsEnded(replay));
   const skipped = isNew && change.skipBeforeMs !== undefined ? ports.reader.before(change.skipBeforeMs) : undefined;
   if (skipped !== undefined) {
@@ -67,10 +72,13 @@ function planRemoval({ queue: { state, exists }, nextToken }: ChangePorts): Chan
   return { records: [{ kind: 'define', group: state.group, token: nextToken(), rules }], changes: 'existence' };
 }
 
-function planReplay(fromMs: number, ports: ChangePorts): ChangePlan | Refusal {
+function planReplay(fromMs: number, ports: ChangePorts, now: Now): ChangePlan | Refusal {
   const { state, exists } = ports.queue;
   if (state.isRemoved || !exists) return 'no-group';
-  return { records: state.replayRecords(ports.nextToken(), publishedSince(fromMs, ports)), changes: 'progress' };
+  const token = ports.nextToken();
+  // Leases from before a replay would count as ended for messages that were settled once.
+  const leases = ports.queue.leaseRecords(token, now);
+  return { records: [...leases, ...state.replayRecords(token, publishedSince(fromMs, ports))], changes: 'progress' };
 }
 
 function publishedSince(wallMs: number, { reader, applied }: ChangePorts): LogRanges[] {

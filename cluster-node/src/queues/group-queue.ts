@@ -7,6 +7,7 @@ import type { Confirmed } from './confirmations.ts';
 import { decide, type FailedMessage } from './decision.ts';
 import type { DeadLetter, Delivery, QueueEffect, Receipt, Refusal, Settlement, SettlementResult } from './events.ts';
 import type { GroupState } from './group-state.ts';
+import { holdOf, leaseRecords } from './lease-records.ts';
 import { Leases } from './leases.ts';
 import type { Lease, Message, MessageReader } from './message.ts';
 import type { PlaceMap } from './place-map.ts';
@@ -23,6 +24,7 @@ import {
 import { RepairWait } from './repair-wait.ts';
 import { maxRetryDelayMs, retryDelayMs } from './retry-delay.ts';
 import { Schedule } from './schedule.ts';
+import { leaseEndedReason, Suspects } from './suspects.ts';
 import type { WaitingReason } from './waiting-reason.ts';
 
 export interface LeaseOptions {
@@ -38,8 +40,8 @@ export interface GroupQueuePorts {
   readonly state: GroupState;
   readonly reader: MessageReader;
   readonly random: Random;
-  /** Whether a message was erased, or is not repeated any more. Reads from the disk. */
-  readonly isGone: (place: Place) => boolean;
+  /** Whether a message was erased, or is repeated but has no runs from `runMs` on. Reads from the disk. */
+  readonly isGone: (place: Place, runMs: number) => boolean;
   /** Monotonic time at which this owner first read each damaged message. */
   readonly damageFoundMs: PlaceMap<number>;
   /** The epoch of this owner's claim. */
@@ -72,6 +74,7 @@ interface Want {
   readonly ticket: number;
   readonly count: number;
   readonly deadlineMs: number;
+  readonly call?: string | undefined;
 }
 
 /** Requests of workers that can wait for messages of one group. */
@@ -87,8 +90,8 @@ const rereadMs = 5_000;
 const catchUpMs = 300_000;
 
 /**
- * What the owner of a group keeps in memory: which messages workers have, and which come next. Deliveries are not written
- * down. If the owner dies, the next one repeats them, except those that were settled, have failed or were extended.
+ * What the owner of a group keeps in memory: which messages workers have, and which come next. Only ordered groups write
+ * their deliveries down. If the owner of another one dies, the next repeats them, except those that were settled, have failed or were extended.
  */
 export class GroupQueue {
   /** The rules of the group when this object was made, whose topics and order it keeps. */
@@ -101,7 +104,11 @@ export class GroupQueue {
   readonly #recent = new RecentSettlements();
   readonly #repairWait: RepairWait;
   readonly #inherited: Inheritance;
+  readonly #suspects: Suspects;
   #wants: Want[] = [];
+  /** By ticket, the messages that a worker gets once their leases are written down. */
+  readonly #promised = new Map<number, readonly Message[]>();
+  #hasLoaded = false;
   /** Messages in the states `leased` and `deciding`. */
   #inFlight = 0;
   /** Monotonic time at which messages are read again that no worker will get, because the disk refused their settlement. */
@@ -113,6 +120,7 @@ export class GroupQueue {
     this.#ports = ports;
     this.#inherited = inherited;
     this.#repairWait = new RepairWait(ports.damageFoundMs);
+    this.#suspects = new Suspects(ports.state);
     this.#schedule = new Schedule(ports.state.rules.isOrdered);
     this.#backlog = new Backlog(ports.state, ports.reader, this.#schedule);
   }
@@ -137,7 +145,7 @@ export class GroupQueue {
 
   /** Requests that wait for messages. */
   get tickets(): number[] {
-    return this.#wants.map(({ ticket }) => ticket);
+    return [...this.#wants.map(({ ticket }) => ticket), ...this.#promised.keys()];
   }
 
   /** There are new messages on the disk. */
@@ -158,12 +166,33 @@ export class GroupQueue {
     return true;
   }
 
-  cancel(ticket: number): void {
+  cancel(ticket: number, now: Now): void {
     this.#wants = this.#wants.filter((want) => want.ticket !== ticket);
+    for (const message of this.#promised.get(ticket) ?? []) this.#release(message, now);
+    this.#promised.delete(ticket);
   }
 
-  /** Delivers what can be delivered. `mayDeliver`: whether this node has the right to at this moment. */
-  advance(now: Now, mayDeliver: boolean): void {
+  /** Ends calls whose responses reach no worker, and releases the messages that they got, here or from an earlier owner. */
+  abandon(ticket: number, calls: readonly string[], now: Now): void {
+    const isAbandoned = (call: string | undefined): boolean => call !== undefined && calls.includes(call);
+    const promised = Array.from(this.#promised, ([ticket, [first]]) => ({ ticket, call: first?.lease?.call }));
+    for (const want of [...this.#wants, ...promised].filter(({ call }) => isAbandoned(call))) {
+      this.cancel(want.ticket, now);
+      this.#refuse(want.ticket, 'not-confirmed');
+    }
+    const own = this.#leased().flatMap((message) =>
+      message.lease !== undefined && isAbandoned(message.lease.call) ? [holdOf(message, message.lease, now)] : [],
+    );
+    const { epoch } = this.#ports;
+    const earlier = this.state
+      .holds()
+      .filter((hold) => hold.token.epoch < epoch && isAbandoned(this.state.callOf(hold)));
+    const settlements = [...own, ...earlier].map((receipt) => ({ receipt, outcome: { kind: 'release' } }) as const);
+    this.settle(ticket, settlements, now);
+  }
+
+  /** Delivers what can be delivered. `mayDeliver`: whether this node has the right to at this moment. `isReplaying`: whether a replay is being written. */
+  advance(now: Now, mayDeliver: boolean, isReplaying = false): void {
     // Without the right, another owner may have extended these leases, and a failed attempt would end them there too.
     if (mayDeliver) this.#endLeases(now);
     if (this.#wants.length === 0) return;
@@ -172,7 +201,7 @@ export class GroupQueue {
       this.#backlog.restart();
     }
     this.load(now);
-    if (mayDeliver && !this.#isHalted) this.#deliver(now);
+    if (mayDeliver && !this.#isHalted(isReplaying)) this.#deliver(now);
     this.#wants = this.#wants.filter(({ ticket, deadlineMs }) => {
       if (deadlineMs > now.monotonicMs) return true;
       if (mayDeliver) this.#ports.emit({ type: 'leased', ticket, deliveries: [] });
@@ -182,13 +211,13 @@ export class GroupQueue {
   }
 
   /** Monotonic time of the next `advance`, if nothing happens before. */
-  wakeAtMs(now: Now, mayDeliver: boolean): number {
+  wakeAtMs(now: Now, mayDeliver: boolean, isReplaying = false): number {
     let atMs = mayDeliver ? this.#leases.wakeAtMs : Number.POSITIVE_INFINITY;
     if (this.#wants.length === 0) return atMs;
     if (this.#backlog.hasMore(now.wallMs)) return now.monotonicMs;
     atMs = Math.min(atMs, this.#dropAgainMs);
     for (const { deadlineMs } of this.#wants) atMs = Math.min(atMs, deadlineMs);
-    if (!mayDeliver || this.#isHalted || this.#isFull) return atMs;
+    if (!mayDeliver || this.#isHalted(isReplaying) || this.#isFull) return atMs;
     const skippedMs = now.monotonicMs + this.#backlog.skippedFromMs - now.wallMs;
     return Math.min(atMs, skippedMs, this.#schedule.wakeAtMs(now));
   }
@@ -200,7 +229,7 @@ export class GroupQueue {
     const accepted: Settlement[] = [];
     const isAccepted = settlements.map((settlement) => {
       const { receipt, outcome } = settlement;
-      const message = this.#held(receipt, now);
+      const message = this.#held(receipt, now) ?? (outcome.kind === 'done' ? this.#overdue(receipt, now) : undefined);
       if (message === undefined) return false;
       accepted.push(settlement);
       this.#leases.end(message);
@@ -210,7 +239,8 @@ export class GroupQueue {
         return true;
       }
       if (outcome.kind === 'done') done.push(message);
-      else if (outcome.kind === 'gone' || (outcome.kind === 'retry' && this.#ports.isGone(receipt))) gone.push(message);
+      else if (outcome.kind === 'gone' || (outcome.kind === 'retry' && this.#ports.isGone(receipt, message.runMs)))
+        gone.push(message);
       else {
         const failure = this.#failed(message, outcome.reason);
         if (outcome.kind === 'reject') failed.push({ ...failure, isFinal: true });
@@ -268,7 +298,7 @@ export class GroupQueue {
       this.#backlog.adopt(message);
       this.#schedule.occupy(message);
       this.#withhold(message);
-      if (this.#isForeign(message) || this.#ports.isGone(place)) gone.push(message);
+      if (this.#isForeign(message) || this.#ports.isGone(place, message.runMs)) gone.push(message);
       else expired.push({ message, attempts, reason: 'expired', isFinal: true, endsRepetition: true, delayMs: 0 });
     }
     this.#decide({ gone, failed: expired }, now, (confirmation) => {
@@ -285,13 +315,9 @@ export class GroupQueue {
     if (message?.state === 'waiting') this.#drop([message], now);
   }
 
-  /** The current leases, for the next owner. */
-  holds(now: Now): Hold[] {
-    const holds: Hold[] = [];
-    for (const message of this.#backlog.messages()) {
-      if (message.state === 'leased' && message.lease !== undefined) holds.push(holdOf(message, message.lease, now));
-    }
-    return holds;
+  /** The current leases, for the next owner. `replay`: the last one that it knows with them. */
+  leaseRecords(replay: Token, now: Now): GroupRecord[] {
+    return leaseRecords(this.group, replay, [...this.#leased(), ...[...this.#promised.values()].flat()], now);
   }
 
   /** Messages that workers have, or about which a record is being written. */
@@ -301,6 +327,8 @@ export class GroupQueue {
 
   /** Reads messages if there is room for more. */
   load(now: Now): void {
+    if (!this.#hasLoaded && this.state.rules.isOrdered) this.#loadHeld(now);
+    this.#hasLoaded = true;
     const loaded = this.#backlog.load(now.wallMs);
     if (loaded.length > 0) this.#admit(loaded, now);
   }
@@ -318,17 +346,39 @@ export class GroupQueue {
     const reason = this.#schedule.explain(message, now);
     const awaitsRepair = reason?.kind === 'retry' && message.retryMs === this.#repairWait.untilMs(message.position);
     if (awaitsRepair) return { kind: 'repair', untilMs: reason.atMs };
-    return reason ?? { kind: this.#isFull ? 'in-flight-limit' : 'no-worker' };
+    return reason ?? { kind: this.#isFull || this.#suspects.isDetained(message) ? 'in-flight-limit' : 'no-worker' };
   }
 
-  /** Workers still wait while the removal of their group is being confirmed, but could not settle a job. */
-  get #isHalted(): boolean {
-    return this.state.rules.isPaused || this.state.isRemoved;
+  /**
+   * Workers still wait while the removal of their group is being confirmed, but could not settle a job. A replay would make the leases void that an
+   * ordered group writes down meanwhile.
+   */
+  #isHalted(isReplaying: boolean): boolean {
+    const { rules, isRemoved } = this.state;
+    return rules.isPaused || isRemoved || (isReplaying && rules.isOrdered);
   }
 
   /** Whether workers have as many messages as they may have at the same time. */
   get #isFull(): boolean {
     return this.#inFlight >= this.state.rules.maxInFlight;
+  }
+
+  #leased(): Message[] {
+    return [...this.#backlog.messages()].filter(({ state }) => state === 'leased');
+  }
+
+  /** Messages that workers of an earlier owner have block their keys, however far back in the backlog they are. */
+  #loadHeld(now: Now): void {
+    for (const hold of this.state.holds()) {
+      const message = this.#backlog.get(hold) === undefined ? this.#backlog.find(hold) : undefined;
+      if (message === undefined || now.monotonicMs >= this.#heldUntilMs(hold)) continue;
+      this.#backlog.adopt(message);
+      this.#receive(message, now);
+    }
+  }
+
+  #heldUntilMs({ leaseMs }: Hold): number {
+    return this.#inherited.startedMs + leaseMs * clockTolerance;
   }
 
   /** Whether the message was published for another group that reads the same topic. */
@@ -377,7 +427,8 @@ export class GroupQueue {
     const foreign = loaded.filter((message) => this.#isForeign(message));
     for (const message of loaded) if (!this.#isForeign(message)) this.#receive(message, now);
     this.#drop(foreign, now);
-    const isReplaced = ({ state, position }: Message): boolean => state === 'waiting' && this.#ports.isGone(position);
+    const isReplaced = ({ state, position, runMs }: Message): boolean =>
+      state === 'waiting' && this.#ports.isGone(position, runMs);
     this.#drop(this.#backlog.repeatedWithKeysOf(loaded).filter(isReplaced), now);
   }
 
@@ -407,10 +458,11 @@ export class GroupQueue {
     message.retryMs = Math.max(message.retryMs, this.#repairWait.untilMs(position));
     const { startedMs, unknown, untilMs } = this.#inherited;
     const hold = state.hold(position);
-    const heldUntilMs = startedMs + (hold?.leaseMs ?? 0) * clockTolerance;
-    if (hold !== undefined && now.monotonicMs < heldUntilMs) {
+    if (hold !== undefined && now.monotonicMs < this.#heldUntilMs(hold)) {
       const { token, attempt, heldMs } = hold;
-      this.#occupy(message, { token, attempt, sinceMs: startedMs - heldMs, untilMs: heldUntilMs });
+      // A replay has reset the count, but not for the attempt in progress.
+      message.failures = Math.max(message.failures, attempt - 1);
+      this.#occupy(message, { token, attempt, sinceMs: startedMs - heldMs, untilMs: this.#heldUntilMs(hold) });
       return;
     }
     const isInherited = now.monotonicMs < untilMs && position.seq < (unknown.get(position.origin) ?? 0);
@@ -420,40 +472,73 @@ export class GroupQueue {
 
   #deliver(now: Now): void {
     for (let want = this.#wants[0]; want !== undefined; want = this.#wants[0]) {
-      const deliveries: Delivery[] = [];
-      while (deliveries.length < want.count && !this.#isFull) {
-        const message = this.#schedule.take(now);
+      const messages: Message[] = [];
+      while (messages.length < want.count && !this.#isFull) {
+        const message = this.#suspects.take() ?? this.#schedule.take(now);
         if (message === undefined) break;
         // A settlement of the previous owner can arrive late.
         if (this.#ports.state.isSettled(message.position)) this.#remove(message, now);
         else if (message.position.isDamaged === true) this.#reread(message, now);
-        else deliveries.push(this.#lease(message, now));
+        else if (!this.#suspects.detain(message)) messages.push(this.#reserve(message, want, now));
       }
-      if (deliveries.length === 0) return;
+      if (messages.length === 0) return;
       this.#wants.shift();
-      this.#ports.emit({ type: 'leased', ticket: want.ticket, deliveries });
+      if (this.state.rules.isOrdered) this.#promise(want.ticket, messages, now);
+      else this.#hand(want.ticket, messages, now);
     }
   }
 
-  #lease(message: Message, { monotonicMs }: Now): Delivery {
+  #reserve(message: Message, { call }: Want, { monotonicMs: sinceMs }: Now): Message {
+    const [token, attempt] = [this.#ports.nextToken(), message.failures + 1];
+    this.#suspects.leased(message);
+    this.#withhold(message);
+    message.lease = { token, attempt, sinceMs, untilMs: sinceMs + this.#options.leaseMs, call };
+    return message;
+  }
+
+  /** Writes the leases down first. The next owner then knows which keys workers have, and need not wait with the others. */
+  #promise(ticket: number, messages: readonly Message[], now: Now): void {
+    for (const { lease } of messages) if (lease !== undefined) lease.isRecorded = true;
+    this.#promised.set(ticket, messages);
+    this.#ports.write(leaseRecords(this.group, this.state.replay, messages, now), [], (confirmation, then) => {
+      if (!this.#promised.delete(ticket)) return;
+      if (confirmation === 'held') this.#hand(ticket, messages, then);
+      else if (confirmation === 'lost') this.#refuse(ticket, 'not-confirmed');
+      else {
+        for (const message of messages) this.#release(message, then);
+        this.#refuse(ticket);
+      }
+    });
+  }
+
+  /** Starts the leases of reserved messages, and responds with them. */
+  #hand(ticket: number, messages: readonly Message[], { monotonicMs }: Now): void {
     const { leaseMs } = this.#options;
-    const { origin, seq } = message.position;
-    const token = this.#ports.nextToken();
-    const attempt = message.failures + 1;
-    this.#leases.start(message, { token, attempt, sinceMs: monotonicMs, untilMs: monotonicMs + leaseMs });
-    this.#inFlight++;
-    const delivery = { origin, seq, token, attempt, leaseMs };
-    return message.position.repetition === undefined ? delivery : { ...delivery, runMs: message.runMs };
+    const deliveries: Delivery[] = [];
+    for (const message of messages) {
+      const { lease, position, runMs } = message;
+      if (lease === undefined) continue;
+      lease.untilMs = monotonicMs + leaseMs;
+      this.#leases.start(message, lease);
+      const delivery = {
+        origin: position.origin,
+        seq: position.seq,
+        token: lease.token,
+        attempt: lease.attempt,
+        leaseMs,
+      };
+      deliveries.push(position.repetition === undefined ? delivery : { ...delivery, runMs });
+    }
+    this.#ports.emit({ type: 'leased', ticket, deliveries });
   }
 
   #endLeases(now: Now): void {
     const failed: FailedMessage[] = [];
-    const reason = 'the worker did not settle it in time';
     for (let ended = this.#leases.takeEnded(now.monotonicMs); ended !== undefined; ) {
       if (this.#ports.state.isSettled(ended.position)) {
         this.#inFlight--;
         this.#remove(ended, now);
-      } else failed.push(this.#failed(ended, reason));
+      } else failed.push(this.#failed(ended, leaseEndedReason));
       ended = this.#leases.takeEnded(now.monotonicMs);
     }
     this.#decide({ failed }, now, () => {});
@@ -476,7 +561,26 @@ export class GroupQueue {
     const failures = loaded?.failures ?? state.failure(receipt)?.attempts ?? 0;
     if (isReplaced || token.epoch >= epoch || attempt !== failures + 1) return undefined;
     const message = loaded ?? this.#backlog.find(receipt);
-    if (message?.state !== 'waiting' || message.lease !== undefined) return undefined;
+    return message?.lease === undefined ? this.#resume(message, receipt, failures, now) : undefined;
+  }
+
+  /** Returns a message whose lease has ended, if no other worker has it yet. A success then saves the next attempt. */
+  #overdue(receipt: Receipt, now: Now): Message | undefined {
+    const { state } = this.#ports;
+    const failure = state.failure(receipt);
+    if (failure?.reason !== leaseEndedReason || receipt.attempt > failure.attempts) return undefined;
+    if (state.isSettled(receipt) || state.isReplayedAfter(receipt, receipt.token)) return undefined;
+    const hold = state.hold(receipt);
+    const isHeldElsewhere =
+      hold !== undefined && hold.token.epoch < this.#ports.epoch && now.monotonicMs < this.#heldUntilMs(hold);
+    return isHeldElsewhere ? undefined : this.#resume(this.#backlog.find(receipt), receipt, failure.attempts, now);
+  }
+
+  /** Gives a waiting message to the worker with the receipt, if that is for its current run. */
+  #resume(message: Message | undefined, receipt: Receipt, failures: number, now: Now): Message | undefined {
+    if (message?.state !== 'waiting') return undefined;
+    const { state } = this.#ports;
+    const { token, attempt } = receipt;
     // It may be repeated, and would then be settled for good.
     if (message.position.isDamaged === true) return undefined;
     const runMs = state.failure(receipt)?.runMs ?? message.runMs;
@@ -509,6 +613,7 @@ export class GroupQueue {
 
   /** A worker has the message already. */
   #occupy(message: Message, lease: Lease): void {
+    this.#suspects.leased(message);
     this.#schedule.occupy(message);
     this.#leases.start(message, lease);
     this.#inFlight++;
@@ -521,10 +626,11 @@ export class GroupQueue {
       return;
     }
     const { state, reader, isGone } = this.#ports;
-    const nextRunMs = ({ position, runMs }: Message): number =>
-      position.repetition === undefined || isGone(position)
-        ? Number.POSITIVE_INFINITY
-        : reader.nextRunMs(position.repetition, Math.max(runMs, now.wallMs - catchUpMs));
+    const nextRunMs = ({ position, runMs }: Message): number => {
+      if (position.repetition === undefined) return Number.POSITIVE_INFINITY;
+      const nextMs = reader.nextRunMs(position.repetition, Math.max(runMs, now.wallMs - catchUpMs));
+      return isGone(position, nextMs) ? Number.POSITIVE_INFINITY : nextMs;
+    };
     const { replay } = state;
     const { settled, retried, records, deadLetters } = decide(state, gone, done, failed, now, nextRunMs);
     this.#ports.write(records, deadLetters, (confirmation, then) => {
@@ -572,10 +678,4 @@ function failedBefore(message: Message, { runMs, attempts, retryAtMs }: Failure,
   message.failures = attempts;
   // A wrong clock must not delay it for longer than any retry.
   message.retryMs = attempts === 0 ? 0 : now.monotonicMs + Math.min(maxRetryDelayMs, retryAtMs - now.wallMs);
-}
-
-function holdOf({ position: { origin, seq }, runMs }: Message, lease: Lease, { monotonicMs }: Now): Hold {
-  const { token, attempt, sinceMs, untilMs } = lease;
-  const leaseMs = Math.max(0, untilMs - monotonicMs);
-  return { origin, seq, runMs, token, attempt, heldMs: monotonicMs - sinceMs, leaseMs };
 }

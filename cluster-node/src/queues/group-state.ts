@@ -4,6 +4,7 @@ import { PlaceMap } from './place-map.ts';
 import { PlaceSet } from './place-set.ts';
 import {
   compareTokens,
+  type Delivered,
   type Failure,
   type GroupRecord,
   type GroupRules,
@@ -18,6 +19,10 @@ import { Replays } from './replays.ts';
 const usualAttempts = 5;
 /** Below this number of entries, settled ones are not worth removing. */
 const smallMap = 64;
+/** The highest position that a record can name. */
+const endOfLog = 2 ** 48 - 1;
+/** No request has a token with this counter. It marks the definition that restates the usual rules of a group that was never defined. */
+const undefinedCounter = 0;
 
 /** What a record says about a message. */
 interface Known<Item extends Place> {
@@ -38,6 +43,8 @@ export class GroupState {
   readonly #settled = new PlaceSet();
   readonly #failures = new PlaceMap<Known<Failure>>();
   readonly #holds = new PlaceMap<Known<Hold>>();
+  /** The call of the last delivery. It matters for seconds, so checkpoints leave it out. */
+  readonly #calls = new PlaceMap<Known<Delivered & { readonly call: string }>>();
   readonly #replays = new Replays();
   readonly #replaced = new Map<string, number>();
   #pruneAt = smallMap;
@@ -69,6 +76,11 @@ export class GroupState {
   /** Whether the log says nothing about the group. */
   get isEmpty(): boolean {
     return this.#records === 0;
+  }
+
+  /** Whether a definition would start the group. */
+  get isNew(): boolean {
+    return this.isEmpty || this.isRemoved || (this.#defined?.token.counter === undefinedCounter && !this.hasProgress);
   }
 
   /** Whether the log says something about its messages, which depends on its topics and their order. */
@@ -104,6 +116,12 @@ export class GroupState {
         break;
       case 'hold':
         for (const item of record.holds) this.#note(this.#holds, { item, replay: record.replay }, compareHolds);
+        break;
+      case 'call':
+        for (const delivery of record.deliveries) {
+          const known = { item: { ...delivery, call: record.call }, replay: noReplay };
+          this.#note(this.#calls, known, (a, b) => compareTokens(a.item.token, b.item.token));
+        }
         break;
       case 'replay':
         this.#replays.add(record.token, record.places);
@@ -164,6 +182,18 @@ export class GroupState {
     return hasEnded ? undefined : known.item;
   }
 
+  /** The leases that were written down and have not ended. */
+  holds(): Hold[] {
+    const holds = Array.from(this.#holds.values(), ({ item }) => item);
+    return holds.filter((hold) => hold.leaseMs > 0 && !this.isSettled(hold) && this.hold(hold) !== undefined);
+  }
+
+  /** The call that asked for a delivery, if it was written down. */
+  callOf(delivery: Delivered): string | undefined {
+    const known = this.#calls.get(delivery)?.item;
+    return known !== undefined && compareTokens(known.token, delivery.token) === 0 ? known.call : undefined;
+  }
+
   /** Whether the message was replayed after a delivery. */
   isReplayedAfter(place: Place, delivery: Token): boolean {
     return this.#replays.includesAfter(place, delivery);
@@ -211,6 +241,25 @@ export class GroupState {
     ];
   }
 
+  /**
+   * Returns records that keep the group as it is, whatever records with earlier tokens arrive later: a replay of these logs that settles at once
+   * what is settled, and repeats failures and leases. They have to be written in this order.
+   */
+  restatement(token: Token, origins: Iterable<string>): GroupRecord[] {
+    const { group, rules } = this;
+    const failures = Array.from(this.#failures.values(), ({ item }) => item).filter(
+      (failure) => !this.isSettled(failure) && this.failure(failure) !== undefined,
+    );
+    const isDefined = (this.#defined?.token.counter ?? undefinedCounter) !== undefinedCounter;
+    return [
+      { kind: 'settle', group, replay: token, settled: this.#settledWithout([]) },
+      { kind: 'retry', group, replay: token, failures },
+      { kind: 'hold', group, replay: token, holds: this.holds() },
+      { kind: 'replay', group, token, places: Array.from(origins, (origin) => ({ origin, ranges: [[0, endOfLog]] })) },
+      { kind: 'define', group, token: isDefined ? token : { ...token, counter: undefinedCounter }, rules },
+    ];
+  }
+
   #settledWithout(places: readonly LogRanges[]): LogRanges[] {
     return this.#settled.without(new PlaceSet([...places, ...this.#replays.unsettled()]));
   }
@@ -233,7 +282,7 @@ export class GroupState {
   }
 
   #prune(): void {
-    for (const all of [this.#failures, this.#holds]) {
+    for (const all of [this.#failures, this.#holds, this.#calls]) {
       for (const { item } of [...all.values()]) if (this.isSettled(item)) all.delete(item);
     }
   }

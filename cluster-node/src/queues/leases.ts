@@ -4,6 +4,14 @@ import type { Lease, Message } from './message.ts';
 /** Extensions by less than this many milliseconds change nothing, so that eager workers cannot fill the memory. */
 const minExtensionMs = 1_000;
 
+/** The copies of the bridge are short, and it extends their leases. After it was killed, their keys stand still for this many milliseconds. */
+const bridgeLeaseMs = 10_000;
+
+/** Returns how long a lease lasts in a group. `usualMs`: the configured time. */
+export function leaseMsOf(group: string, usualMs: number): number {
+  return group.startsWith('bridge/') ? Math.min(usualMs, bridgeLeaseMs) : usualMs;
+}
+
 /** The messages that workers have, by the time at which their leases end. */
 export class Leases {
   /** Messages that are delivered together have one end, so a batch costs one timer. */

@@ -59,6 +59,8 @@ export interface Lease {
   /** Monotonic time of the first delivery under this token. */
   readonly sinceMs: number;
   untilMs: number;
+  /** The call that asked for the message, if it has an id. */
+  readonly call?: string | undefined;
   /** Whether this owner has written it down, or is doing so. */
   isRecorded?: boolean;
 }

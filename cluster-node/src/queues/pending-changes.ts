@@ -1,4 +1,4 @@
-import type { Change } from './group-changes.ts';
+import type { Change, ChangePlan } from './group-changes.ts';
 
 /** Changes that wait in one group. Each takes a flush on a majority, and more would not be done before their requests end. */
 const maxWaiting = 1_000;
@@ -9,20 +9,20 @@ const maxWaiting = 1_000;
  */
 export class PendingChanges {
   /** By group, while one of its changes is not confirmed. */
-  readonly #pending = new Map<string, { readonly changesReading: boolean; readonly waiting: Change[] }>();
+  readonly #pending = new Map<string, { readonly changes: ChangePlan['changes']; readonly waiting: Change[] }>();
   #due: Change[] = [];
 
   has(group: string): boolean {
     return this.#pending.has(group);
   }
 
-  /** Whether the group is about to read other messages, or in another order. A settlement under the old rules could cover messages of the new ones. */
-  changesReading(group: string): boolean {
-    return this.#pending.get(group)?.changesReading === true;
+  /** What the pending change of the group changes. */
+  changes(group: string): ChangePlan['changes'] | undefined {
+    return this.#pending.get(group)?.changes;
   }
 
-  begin(group: string, changesReading: boolean): void {
-    this.#pending.set(group, { changesReading, waiting: [] });
+  begin(group: string, changes: ChangePlan['changes']): void {
+    this.#pending.set(group, { changes, waiting: this.#pending.get(group)?.waiting ?? [] });
   }
 
   /** Keeps a change until the pending one has ended. Returns false if there is no room. */

@@ -384,7 +384,8 @@ describe('a work queue', () => {
 
   it('summarizes its records, and then allows the earlier ones to be erased', () => {
     const node = new SingleNode(4);
-    const left = () => node.disk.records(new Map()).filter((record) => !node.queues.isObsolete(record)).length;
+    const ofGroup = () => node.disk.records(new Map()).filter(({ record }) => 'group' in record);
+    const left = () => ofGroup().filter((record) => !node.queues.isObsolete(record)).length;
     node.publish(...Array.from({ length: 40 }, () => ({})));
     const deliveries = node.lease(40);
     for (const [i, delivery] of deliveries.entries()) {
@@ -392,7 +393,7 @@ describe('a work queue', () => {
       if (i === 4) node.refusals = 1;
       node.settle(delivery);
       if (i === 4) assert.ok(left() >= 4, 'the records before it are still needed');
-      assert.ok(left() < 12, `${left()} records are left after ${i + 1} settlements`);
+      assert.ok(left() < 10, `${left()} records are left after ${i + 1} settlements`);
     }
     node.disk.erase((record) => node.queues.isObsolete(record));
     const state = new GroupState('jobs');

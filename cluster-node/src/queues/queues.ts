@@ -1,14 +1,25 @@
 import type { Random } from '@grapevine/shared/random.ts';
 import type { Now } from '../core/ports.ts';
+import { AbandonedCalls } from './abandoned-calls.ts';
+import { ChangeMarks } from './change-marks.ts';
+import { ChangeWriter } from './change-writer.ts';
 import { Checkpoints } from './checkpoints.ts';
 import { ClaimBoard } from './claim-board.ts';
 import { clockTolerance } from './clock-tolerance.ts';
-import { Confirmations, type Confirmed } from './confirmations.ts';
+import { type Confirmation, Confirmations, type Confirmed } from './confirmations.ts';
 import type { DeadLetter, QueueEffect, QueueEvent, Refusal } from './events.ts';
-import { type Change, type ChangePlan, isSameReading, planChange, responseTo } from './group-changes.ts';
+import {
+  type Change,
+  type ChangePlan,
+  type ChangePorts,
+  isSameReading,
+  planChange,
+  planRestatement,
+} from './group-changes.ts';
 import { GroupQueue, type Inheritance, type LeaseOptions } from './group-queue.ts';
 import type { GroupState } from './group-state.ts';
 import { Groups } from './groups.ts';
+import { leaseMsOf } from './leases.ts';
 import type { MessageReader } from './message.ts';
 import { Ownership, type OwnershipOptions } from './ownership.ts';
 import { PendingChanges } from './pending-changes.ts';
@@ -16,6 +27,7 @@ import { PlaceMap } from './place-map.ts';
 import type { Claim, GroupRecord, Place, PlacedRecord, QueueRecord, Token, UnknownLeases } from './records.ts';
 import { slotOf } from './slots.ts';
 import { Timers } from './timers.ts';
+import { UnaccountedClaims } from './unaccounted-claims.ts';
 import { majorityOf, Voter } from './voter.ts';
 import type { WaitingReason } from './waiting-reason.ts';
 
@@ -30,7 +42,7 @@ export interface QueuesPorts {
   readonly reader: MessageReader;
   readonly random: Random;
   /** Whether a message was erased, or is not repeated any more for this group. Reads from the disk. */
-  readonly isGone: (group: string, place: Place) => boolean;
+  readonly isGone: (group: string, place: Place, runMs: number) => boolean;
 }
 
 /**
@@ -46,6 +58,9 @@ interface Tenure {
   readonly claim: Claim;
   readonly inherited: Inheritance;
   readonly checkpoints: Checkpoints;
+  readonly changes: ChangeWriter;
+  /** Monotonic time at which the leases that earlier owners did not write down have ended, and a record can say so. */
+  accountAtMs: number;
   readonly damageFoundMs: PlaceMap<number>;
   /** Groups with workers. */
   readonly queues: Map<string, GroupQueue>;
@@ -64,6 +79,9 @@ export class Queues {
   readonly #board = new ClaimBoard();
   readonly #groups = new Groups();
   readonly #changes = new PendingChanges();
+  readonly #marks = new ChangeMarks();
+  readonly #unaccounted = new UnaccountedClaims();
+  readonly #abandoned = new AbandonedCalls();
   readonly #voter: Voter;
   readonly #ownership: Ownership;
   readonly #confirmations: Confirmations;
@@ -98,7 +116,11 @@ export class Queues {
   /** Applies records that are on disk, before the first event. There can be too many for one event. */
   load(records: readonly PlacedRecord[]): void {
     for (const { record } of records) {
-      if (record.kind === 'claim') this.#board.claimed(record.claim);
+      if (record.kind === 'claim') {
+        this.#board.claimed(record.claim);
+        this.#unaccounted.claimed(record.claim);
+      } else if (record.kind === 'accounted') this.#unaccounted.accounted(record.claim);
+      else if (record.kind === 'change') this.#marks.apply(record);
       else if (record.kind === 'release') this.#board.released(record);
       else this.#groups.apply(record);
     }
@@ -109,7 +131,7 @@ export class Queues {
     const isNews = this.#handle(event, now);
     this.#confirmations.review((slot) => this.#ownership.mayConfirm(slot, now.monotonicMs), now);
     if (isNews || this.#ownership.isDue(now.monotonicMs)) this.#updateOwnership(now);
-    for (const change of this.#changes.takeDue()) this.#change(change);
+    for (const change of this.#changes.takeDue()) this.#change(change, now);
     this.#advanceQueues(now);
     const effects = this.#effects;
     this.#effects = [];
@@ -171,7 +193,7 @@ export class Queues {
   /** Reads the first messages of a group, so that `explain` knows them. */
   inspect(group: string, now: Now): void {
     const tenure = this.#tenures.get(slotOf(group));
-    if (tenure === undefined || this.#changes.changesReading(group)) return;
+    if (tenure === undefined || tenure.changes.isBlocked(group)) return;
     const queue = this.#queueIn(tenure, group);
     queue.load(now);
     // So that it is removed if it stays without workers.
@@ -190,7 +212,8 @@ export class Queues {
 
   /** Whether a record says nothing that later ones do not say, so that it can be erased. */
   isObsolete({ record, ...place }: PlacedRecord): boolean {
-    if (record.kind === 'claim') return this.#board.isObsolete(record.claim);
+    if (record.kind === 'claim' || record.kind === 'accounted') return this.#board.isObsolete(record.claim);
+    if (record.kind === 'change') return this.#marks.isObsolete(record);
     if (record.kind === 'release') return this.#board.isObsolete(record.to);
     return this.#groups.find(record.group)?.isReplaced(place) === true;
   }
@@ -228,24 +251,30 @@ export class Queues {
         return true;
       case 'nodes':
         this.#ownership.useNodes(event.available);
-        if (event.available.length < majorityOf(this.#options.voters.length)) this.#endWaits();
+        if (event.available.length < majorityOf(this.#options.voters.length)) this.#endWaits(now);
         return true;
       case 'lease':
         this.#lease(event, now);
         break;
       case 'cancel':
-        this.#queueOf(event.group)?.cancel(event.ticket);
+        this.#cancel(event, now);
+        break;
+      case 'abandon':
+        this.#abandoned.add(event.calls);
+        this.#withQueue(event, (queue) => queue.abandon(event.ticket, event.calls, now));
         break;
       case 'settle':
         this.#withReceipts(event, now, (queue) => queue.settle(event.ticket, event.settlements, now));
         break;
       case 'extend':
-        this.#withReceipts(event, now, (queue) => queue.extend(event.ticket, event.receipts, now));
+        // The records would name the replay before the pending one, which makes them void.
+        if (event.receipts.length > 0 && this.#isReplaying(event.group)) this.#refuse(event.ticket, 'no-owner');
+        else this.#withReceipts(event, now, (queue) => queue.extend(event.ticket, event.receipts, now));
         break;
       case 'define':
       case 'remove':
       case 'replay':
-        this.#change(event);
+        this.#change(event, now);
         break;
       case 'expire':
         this.#withQueue(event, (queue) => queue.expire(event.ticket, event.places, now));
@@ -267,8 +296,12 @@ export class Queues {
     return records.some(({ record }) => record.kind === 'claim' || record.kind === 'release');
   }
 
-  /** A change that the previous owner could not confirm can arrive at any time. */
+  /** Records that an earlier owner could not confirm can arrive at any time. Changes among them count only if it ran release 0.2.0. */
   #noteLateChange(record: QueueRecord, now: Now): void {
+    if (record.kind === 'change' && !this.#marks.isObsolete(record)) {
+      const tenure = this.#tenures.get(slotOf(record.group));
+      if (tenure !== undefined && record.token.epoch < tenure.claim.epoch) tenure.changes.arrivedLate(record);
+    }
     if (record.kind !== 'define' && record.kind !== 'replay') return;
     const tenure = this.#tenures.get(slotOf(record.group));
     const queue = tenure?.queues.get(record.group);
@@ -288,10 +321,10 @@ export class Queues {
   }
 
   /** This node may be cut off. Its workers would then wait here while another node delivers. */
-  #endWaits(): void {
+  #endWaits(now: Now): void {
     for (const queue of this.#loadedQueues()) {
       for (const ticket of queue.tickets) {
-        queue.cancel(ticket);
+        queue.cancel(ticket, now);
         this.#refuse(ticket, 'no-owner');
       }
       this.#touched.add(queue);
@@ -304,7 +337,8 @@ export class Queues {
 
   #erased(topic: string, place: Place, now: Now): void {
     for (const group of this.needing(topic, place)) {
-      if (!this.#changes.changesReading(group)) this.#queueOf(group)?.erased(place, now);
+      if (this.#tenures.get(slotOf(group))?.changes.isBlocked(group) === false)
+        this.#queueOf(group)?.erased(place, now);
     }
   }
 
@@ -316,42 +350,62 @@ export class Queues {
     this.#touched.add(queue);
   }
 
-  #lease({ ticket, group, count, timeoutMs }: Extract<QueueEvent, { type: 'lease' }>, now: Now): void {
+  #lease({ ticket, group, count, timeoutMs, call }: Extract<QueueEvent, { type: 'lease' }>, now: Now): void {
     this.#withQueue({ ticket, group }, (queue) => {
-      const canWait = queue.want({ ticket, count, deadlineMs: now.monotonicMs + timeoutMs });
-      if (!canWait) this.#refuse(ticket, 'too-many');
+      const want = { ticket, count, deadlineMs: now.monotonicMs + timeoutMs, call };
+      if (this.#abandoned.has(call)) this.#refuse(ticket, 'not-confirmed');
+      else if (!queue.want(want)) this.#refuse(ticket, 'too-many');
     });
   }
 
-  #change(change: Change): void {
-    const { ticket, group } = change;
-    if (this.#changes.has(group)) {
-      if (!this.#changes.defer(change)) this.#refuse(ticket, 'too-many');
-      return;
-    }
-    this.#useQueue(change, (queue, tenure) => {
-      const nextToken = (): Token => this.#nextToken(tenure);
-      const plan = planChange(change, { queue, reader: this.#ports.reader, applied: this.#applied, nextToken });
-      if (typeof plan === 'string') this.#refuse(ticket, plan);
-      else if (plan.records.length === 0) this.#emit({ type: responseTo[change.type], ticket });
-      else this.#writeChange(tenure, queue.state, change, plan);
-    });
+  #cancel({ ticket, group }: Extract<QueueEvent, { type: 'cancel' }>, now: Now): void {
+    const queue = this.#queueOf(group);
+    if (queue === undefined) return;
+    queue.cancel(ticket, now);
+    this.#touched.add(queue);
   }
 
-  #writeChange(tenure: Tenure, state: GroupState, { type, ticket, group }: Change, plan: ChangePlan): void {
-    const { records, changes } = plan;
-    if (changes !== 'nothing') this.#changes.begin(group, changes === 'reading');
-    this.#writeGroup(tenure, state, records, [], (confirmation, now) => {
-      if (changes !== 'nothing') this.#changes.end(group);
-      // What was read so far followed other rules, or lacks the erasures of the meantime.
-      if (changes === 'reading' && confirmation !== 'lost') this.#unload(tenure, group);
-      // Workers that wait ask once more, and learn of it.
-      if (changes === 'existence' && confirmation === 'held') this.#unload(tenure, group);
-      if (changes === 'progress' && confirmation === 'held') tenure.queues.get(group)?.readAgain(now);
-      this.#grew(group);
-      if (confirmation === 'held') this.#emit({ type: responseTo[type], ticket });
-      else this.#refuse(ticket, confirmation === 'failed' ? 'store-failed' : 'no-owner');
-    });
+  #isReplaying(group: string): boolean {
+    return this.#changes.changes(group) === 'progress';
+  }
+
+  #change(change: Change, now: Now): void {
+    this.#useQueue(change, (_, { changes }) => changes.change(change, now));
+  }
+
+  #changeWriter(claim: Claim, tenure: () => Tenure): ChangeWriter {
+    const nextToken = (): Token => this.#nextToken(tenure());
+    const portsOf = (group: string): ChangePorts => {
+      const queue = this.#queueIn(tenure(), group);
+      this.#touched.add(queue);
+      return { queue, reader: this.#ports.reader, applied: this.#applied, nextToken };
+    };
+    return new ChangeWriter(
+      {
+        pending: this.#changes,
+        plan: (change, now) => planChange(change, portsOf(change.group), now),
+        planRestatement: (group) => planRestatement(portsOf(group)),
+        nextToken,
+        writeMark: (mark, confirmed) => {
+          const writeId = this.#write([mark]);
+          if (confirmed !== undefined) this.#confirmations.add(writeId, claim.slot, confirmed);
+        },
+        write: (group, records, confirmed) =>
+          this.#writeGroup(tenure(), this.#groups.get(group), records, [], confirmed),
+        ended: (...change) => this.#changed(tenure(), ...change),
+        emit: (effect) => this.#emit(effect),
+      },
+      this.#marks.unfinished().filter((group) => slotOf(group) === claim.slot),
+    );
+  }
+
+  #changed(tenure: Tenure, group: string, changes: ChangePlan['changes'], confirmation: Confirmation, now: Now): void {
+    // What was read so far followed other rules, or lacks the erasures of the meantime.
+    if (changes === 'reading' && confirmation !== 'lost') this.#unload(tenure, group);
+    // Workers that wait ask once more, and learn of it.
+    if (changes === 'existence' && confirmation === 'held') this.#unload(tenure, group);
+    if (changes === 'progress' && confirmation === 'held') tenure.queues.get(group)?.readAgain(now);
+    this.#grew(group);
   }
 
   #unload(tenure: Tenure, group: string): void {
@@ -390,10 +444,11 @@ export class Queues {
 
   /** Refuses requests about a group that was removed. Those during a change of its topics or order have to be repeated. */
   #withQueue(request: { readonly ticket: number; readonly group: string }, use: (queue: GroupQueue) => void): void {
-    this.#useQueue(request, (queue) => {
-      if (this.#changes.changesReading(request.group)) this.#refuse(request.ticket, 'no-owner');
-      else if (queue.state.isRemoved) this.#refuse(request.ticket, 'no-group');
-      else use(queue);
+    this.#useQueue(request, (queue, { changes }) => {
+      if (changes.isBlocked(request.group)) this.#refuse(request.ticket, 'no-owner');
+      else if (!queue.state.isRemoved) use(queue);
+      // `no-group` ends workers, and the next owner may not know a removal that is not confirmed.
+      else this.#refuse(request.ticket, this.#changes.has(request.group) ? 'no-owner' : 'no-group');
     });
   }
 
@@ -429,10 +484,18 @@ export class Queues {
 
   #updateOwnership(now: Now): void {
     for (const effect of this.#ownership.advance(now.monotonicMs)) {
-      if (effect.type === 'claim') this.#write(effect.claims.map((claim) => ({ kind: 'claim', claim })));
+      if (effect.type === 'claim') this.#write(effect.claims.flatMap(claimRecords));
       else if (effect.type === 'ask') this.#emit(effect);
       else if (effect.type === 'start') this.#start(effect.claim, now);
       else this.#stop(effect.slot, effect.releaseTo, now);
+    }
+    for (const tenure of this.#tenures.values()) {
+      if (!this.#ownership.mayDeliver(tenure.claim.slot, now.monotonicMs)) continue;
+      tenure.changes.restate(now);
+      if (now.monotonicMs < tenure.accountAtMs) continue;
+      tenure.accountAtMs = now.monotonicMs + this.#options.leaseMs;
+      const claims = this.#unaccounted.before(tenure.claim);
+      if (claims.length > 0) this.#write(claims.map((claim) => ({ kind: 'accounted', claim })));
     }
   }
 
@@ -442,6 +505,8 @@ export class Queues {
       claim,
       inherited: { startedMs: monotonicMs, untilMs: monotonicMs + leaseMs * clockTolerance, unknown: messages },
       checkpoints: new Checkpoints(this.#options.checkpointEvery, this.#applied),
+      changes: this.#changeWriter(claim, () => tenure),
+      accountAtMs: monotonicMs + this.#options.leaseMs * clockTolerance,
       damageFoundMs: new PlaceMap(),
       queues: new Map(),
     };
@@ -449,10 +514,11 @@ export class Queues {
     for (const state of this.#groups.all()) this.#awaitCheckpoint(tenure, state);
   }
 
-  /** Without a release, the previous owner may have delivered any message. */
+  /** Without a release, an owner that does not write its deliveries down may have delivered any message. */
   #unknownLeases(claim: Claim): UnknownLeases | undefined {
     const release = this.#board.releaseTo(claim);
-    if (claim.epoch === 1 || release !== undefined) return release?.unknown;
+    if (this.#unaccounted.before(claim).length === 0) return undefined;
+    if (release !== undefined) return release.unknown;
     return { messages: new Map(this.#applied), leaseMs: this.#options.leaseMs };
   }
 
@@ -463,8 +529,7 @@ export class Queues {
     this.#confirmations.stop(slot, now);
     const records: QueueRecord[] = [];
     for (const queue of tenure.queues.values()) {
-      const holds = queue.holds(now);
-      if (holds.length > 0) records.push({ kind: 'hold', group: queue.group, replay: queue.state.replay, holds });
+      records.push(...queue.leaseRecords(queue.state.replay, now));
       for (const ticket of queue.tickets) this.#refuseElsewhere(ticket, slot);
       this.#forget(queue);
     }
@@ -496,11 +561,11 @@ export class Queues {
     if (known !== undefined) return known;
     const state = this.#groups.get(group);
     const queue = new GroupQueue(
-      this.#options,
+      { ...this.#options, leaseMs: leaseMsOf(group, this.#options.leaseMs) },
       {
         ...this.#ports,
         state,
-        isGone: (place) => this.#ports.isGone(group, place),
+        isGone: (place, runMs) => this.#ports.isGone(group, place, runMs),
         damageFoundMs: tenure.damageFoundMs,
         epoch: tenure.claim.epoch,
         nextToken: () => this.#nextToken(tenure),
@@ -527,10 +592,13 @@ export class Queues {
     if (this.#touched.size === 0) return;
     for (const queue of this.#touched) {
       const mayDeliver = this.mayDeliver(queue.group, now.monotonicMs);
-      queue.advance(now, mayDeliver);
+      queue.advance(now, mayDeliver, this.#isReplaying(queue.group));
       if (mayDeliver) this.#stalled.delete(queue);
       else this.#stalled.add(queue);
-      this.#timers.set(queue, queue.isIdle ? this.#idleUntilMs(queue, now) : queue.wakeAtMs(now, mayDeliver));
+      this.#timers.set(
+        queue,
+        queue.isIdle ? this.#idleUntilMs(queue, now) : queue.wakeAtMs(now, mayDeliver, this.#isReplaying(queue.group)),
+      );
       if (!queue.isIdle) this.#idleSinceMs.delete(queue);
     }
     this.#touched.clear();
@@ -577,4 +645,12 @@ export class Queues {
   #emit(effect: QueueEffect): void {
     this.#effects.push(effect);
   }
+}
+
+/** A node that has the claim also knows that its owner writes deliveries down. */
+function claimRecords(claim: Claim): QueueRecord[] {
+  return [
+    { kind: 'accounted', claim },
+    { kind: 'claim', claim },
+  ];
 }

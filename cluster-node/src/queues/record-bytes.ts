@@ -11,6 +11,9 @@
  * 6 hold        group · replay token · holds
  * 7 checkpoint  group · vector
  * 8 replay      group · replay token · ranges
+ * 9 change      group · token · has ended u8
+ * 10 accounted  a claim, as in 1
+ * 11 call       group · id 8 · u16 × (origin 16 · seq u48 · token)
  *
  * group     u8 length + ASCII                     token    epoch u48 · counter u48
  * rules     flags u8 (1: ordered, 2: paused) · attempts u16 · in flight u16 · topics u16 × (u8 length + ASCII)
@@ -19,6 +22,8 @@
  * holds     u16 × (origin 16 · seq u48 · run u48 · token · attempt u16 · held for u48 ms · lease u48 ms)
  * vector    u16 × (origin 16 · size u48)
  * ```
+ *
+ * Nodes ignore kinds that they do not know; release 0.2.0 knows 1 to 8.
  */
 import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
 import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/log/bytes.ts';
@@ -27,7 +32,9 @@ import { entryLimits } from '@grapevine/shared/log/entry.ts';
 import { recordMark } from '@grapevine/shared/log/internal-topics.ts';
 import type { Range } from './range-set.ts';
 import type {
+  ChangeMark,
   Claim,
+  Delivered,
   Failure,
   GroupRecord,
   GroupRules,
@@ -39,15 +46,27 @@ import type {
 } from './records.ts';
 
 const version = 1;
-const kinds = ['claim', 'release', 'define', 'settle', 'retry', 'hold', 'checkpoint', 'replay'] as const;
+const kinds = [
+  'claim',
+  'release',
+  'define',
+  'settle',
+  'retry',
+  'hold',
+  'checkpoint',
+  'replay',
+  'change',
+  'accounted',
+  'call',
+] as const;
 
 const originBytes = 16;
+const callBytes = 8;
 /** Ranges, failures or holds in one entry. With the longest reasons, 256 failures take 150 KB, which fits into any node's segments. */
 const maxItems = 256;
 
 /** Returns the bodies of one entry or several, which together say the same as the record. They have to be written in this order. */
 export function encodeRecord(record: QueueRecord): Uint8Array[] {
-  if (record.kind === 'claim' || record.kind === 'release') return [encodeOne(record)];
   return partsOf(record).map(encodeOne);
 }
 
@@ -73,15 +92,23 @@ function encodeOne(record: QueueRecord): Uint8Array {
   writer.u8(recordMark);
   writer.u8(version);
   writer.u8(kinds.indexOf(record.kind) + 1);
-  if (record.kind === 'claim') writeClaim(writer, record.claim);
+  if (record.kind === 'claim' || record.kind === 'accounted') writeClaim(writer, record.claim);
   else if (record.kind === 'release') writeRelease(writer, record);
   else writeGroupRecord(writer, record);
   return writer.finishPooled();
 }
 
-function writeGroupRecord(writer: ByteWriter, record: GroupRecord): void {
+function writeGroupRecord(writer: ByteWriter, record: GroupRecord | ChangeMark): void {
   writer.text8(record.group);
   switch (record.kind) {
+    case 'change':
+      writeToken(writer, record.token);
+      writer.u8(Number(record.hasEnded));
+      break;
+    case 'call':
+      writer.hex(record.call);
+      writeDeliveries(writer, record.deliveries);
+      break;
     case 'define':
       writeToken(writer, record.token);
       writeRules(writer, record.rules);
@@ -110,10 +137,14 @@ function writeGroupRecord(writer: ByteWriter, record: GroupRecord): void {
 function readRecord(reader: ByteReader): QueueRecord | undefined {
   const kind = kinds[reader.u8() - 1];
   if (kind === undefined) return undefined;
-  if (kind === 'claim') return { kind, claim: readClaim(reader) };
+  if (kind === 'claim' || kind === 'accounted') return { kind, claim: readClaim(reader) };
   if (kind === 'release') return readRelease(reader);
   const group = readText(reader, reader.u8());
   switch (kind) {
+    case 'change':
+      return { kind, group, token: readToken(reader), hasEnded: reader.u8() !== 0 };
+    case 'call':
+      return { kind, group, call: toHex(reader.bytes(callBytes)), deliveries: readDeliveries(reader) };
     case 'define':
       return { kind, group, token: readToken(reader), rules: readRules(reader) };
     case 'settle':
@@ -234,6 +265,17 @@ function readHolds(reader: ByteReader): Hold[] {
   }));
 }
 
+function writeDeliveries(writer: ByteWriter, deliveries: readonly Delivered[]): void {
+  writeList(writer, deliveries, ({ origin, seq, token }) => {
+    writePlace(writer, origin, seq);
+    writeToken(writer, token);
+  });
+}
+
+function readDeliveries(reader: ByteReader): Delivered[] {
+  return readList(reader, () => ({ origin: readOrigin(reader), seq: reader.u48(), token: readToken(reader) }));
+}
+
 function writeVector(writer: ByteWriter, vector: Vector): void {
   writeList(writer, [...vector], ([origin, size]) => writePlace(writer, origin, size));
 }
@@ -276,11 +318,8 @@ function readList<Item>(reader: ByteReader, read: () => Item): Item[] {
   return items;
 }
 
-function partsOf(record: GroupRecord): GroupRecord[] {
+function partsOf(record: QueueRecord): QueueRecord[] {
   switch (record.kind) {
-    case 'define':
-    case 'checkpoint':
-      return [record];
     case 'settle':
       return rangeParts(record.settled).map((settled) => ({ ...record, settled }));
     case 'retry':
@@ -289,6 +328,8 @@ function partsOf(record: GroupRecord): GroupRecord[] {
       return chunksOf(record.holds).map((holds) => ({ ...record, holds }));
     case 'replay':
       return rangeParts(record.places).map((places) => ({ ...record, places }));
+    default:
+      return [record];
   }
 }
 

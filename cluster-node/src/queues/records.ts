@@ -66,6 +66,19 @@ export interface Hold extends Place {
   readonly leaseMs: number;
 }
 
+/** One delivery of a message. */
+export interface Delivered extends Place {
+  readonly token: Token;
+}
+
+/** An owner is about to change a group, or a majority of the voters has all records of that change. See `ChangeWriter`. */
+export interface ChangeMark {
+  readonly kind: 'change';
+  readonly group: string;
+  readonly token: Token;
+  readonly hasEnded: boolean;
+}
+
 /** Leases that a crashed owner may have granted without writing them down. */
 export interface UnknownLeases {
   /** Covers their messages. */
@@ -101,13 +114,21 @@ export type GroupRecord =
     }
   | { readonly kind: 'retry'; readonly group: string; readonly replay: Token; readonly failures: readonly Failure[] }
   | { readonly kind: 'hold'; readonly group: string; readonly replay: Token; readonly holds: readonly Hold[] }
+  /** The call of a BFF that asked for these deliveries, so that the next owner can take them back if the response was lost. */
+  | { readonly kind: 'call'; readonly group: string; readonly call: string; readonly deliveries: readonly Delivered[] }
   /** Everything in `places` has to be settled once more. Only settlements that name this replay or a later one count for it. */
   | { readonly kind: 'replay'; readonly group: string; readonly token: Token; readonly places: readonly LogRanges[] }
   /** A majority of the voters has written down once more what the records before these positions say, so those are obsolete. */
   | { readonly kind: 'checkpoint'; readonly group: string; readonly replaces: Vector };
 
 /** The entries of the internal topic. Nodes reach the same state in whatever order they receive them. */
-export type QueueRecord = { readonly kind: 'claim'; readonly claim: Claim } | Release | GroupRecord;
+export type QueueRecord =
+  | { readonly kind: 'claim'; readonly claim: Claim }
+  /** Every lease in an ordered group that was granted under this claim is written down or has ended. */
+  | { readonly kind: 'accounted'; readonly claim: Claim }
+  | Release
+  | ChangeMark
+  | GroupRecord;
 
 /** A record and its position. */
 export interface PlacedRecord extends Place {

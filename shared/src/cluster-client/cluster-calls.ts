@@ -71,6 +71,8 @@ export interface Call {
   readonly body?: string;
   /** Headers in addition to those of every call. */
   readonly headers?: Readonly<Record<string, string>>;
+  /** Called before each attempt. Returns headers for this one only, and a function that is called if it fails. */
+  readonly beginAttempt?: () => { readonly headers: Readonly<Record<string, string>>; failed(error: unknown): void };
   /** Calls only the node with this name. */
   readonly node?: string;
   /** Base URLs of nodes to skip. */
@@ -292,8 +294,9 @@ export class ClusterCalls {
     using watch = endsIfHung ? channel.hangs.watch(caller.signal) : undefined;
     // Workers that wait put no load on the node.
     if (!isLongPoll) channel.health.begin();
+    const attempt = call.beginAttempt?.();
     try {
-      const headers = { ...this.#headers(caller), ...special };
+      const headers = { ...this.#headers(caller), ...special, ...attempt?.headers };
       const signal = watch?.signal ?? caller.signal;
       const alone = workGroup === undefined ? channel : channel.works;
       const sender = call.group === undefined ? alone : channel.publishes(call.group);
@@ -321,6 +324,7 @@ export class ClusterCalls {
       if (!isLongPoll) this.#options.onAttempt?.({ node: channel.url, outcome: 'ok', ms: elapsedMs() });
       return { node: channel.url, status: response.status, body: decoded };
     } catch (error) {
+      attempt?.failed(error);
       const outcome = this.#blame(channel, error) ? 'failed' : 'refused';
       this.#options.onAttempt?.({ node: channel.url, outcome, ms: elapsedMs() });
       throw error;

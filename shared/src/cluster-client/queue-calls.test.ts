@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
+import { json } from 'node:stream/consumers';
 import { describe, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { partialFailureHeader } from '../contracts/headers.ts';
+import { leaseCallHeader } from '../contracts/queue-api.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
 import { errorHeaders } from '../errors/problem.ts';
 import { sendProblem } from '../http/problem-handler.ts';
@@ -36,7 +38,7 @@ test('a worker continues at the new owner when the one that it knows has lost it
   const notOwner = new GrapevineError('NOT_OWNER', 'Another node.', { extensions: { owner: 'node-0' } });
   const script = [notOwner, undefined, new GrapevineError('NO_QUORUM', 'Cut off.'), undefined];
   await using node = await startScriptedNode((request, response) => {
-    const error = script.shift();
+    const error = request.url.endsWith('/lease') ? script.shift() : undefined;
     if (error === undefined) response.end('{"jobs":[]}');
     else sendProblem(request, response, error);
   });
@@ -44,6 +46,20 @@ test('a worker continues at the new owner when the one that it knows has lost it
   t.after(() => client.stop());
   for (let i = 0; i < 2; i++) assert.deepEqual(await client.queues.lease(ada, 'jobs', {}), { jobs: [] });
   assert.deepEqual(script, []);
+});
+
+test('the owner learns which attempt to lease jobs got no response', async (t) => {
+  const [calls, abandoned] = [[], []];
+  await using node = await startScriptedNode(async (request, response) => {
+    if (request.url.endsWith('/abandon')) abandoned.push(...(await json(request)).calls);
+    if (request.url.endsWith('/lease') && calls.push(request.headers[leaseCallHeader]) === 1) response.destroy();
+    else response.end('{"jobs":[]}');
+  });
+  const client = clientFor([node.url]);
+  t.after(() => client.stop());
+  await client.queues.lease(ada, 'jobs', {});
+  await until('the owner has the report', () => abandoned.length > 0);
+  assert.deepEqual([abandoned, new Set(calls).size], [[calls[0]], 2]);
 });
 
 test('after an owner has used up the time of a call, the next call may go to any node', async (t) => {

@@ -10,6 +10,7 @@ import {
   type LeaseRequestInput,
   type LeaseResponse,
   type ListPart,
+  leaseCallHeader,
   leaseResponseSchema,
   type ReplayRequest,
   type SettleRequestInput,
@@ -22,14 +23,19 @@ import {
 import { topicSegment } from '../contracts/topic-name.ts';
 import { definedOnly } from '../defined-only.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
+import { toHex } from '../log/bytes.ts';
 import type { Caller } from './caller.ts';
 import type { Call, ClusterCalls } from './cluster-calls.ts';
+import { LostLeases } from './lost-leases.ts';
+import { NodeFailure } from './node-failure.ts';
 import { pause } from './pause.ts';
 
 /** Groups whose owners are remembered, about 200 bytes each. Others cost one more request. */
 const maxOwners = 10_000;
 /** Time between two attempts to find the new owner after the last one has stopped, in milliseconds. */
 const searchMs = 250;
+/** How long a cancelled request for jobs waits until the owner knows of that, in milliseconds. This process may be about to end. */
+const reportMs = 1_000;
 
 /**
  * Calls the owners of work queues. Any node names the owner of a group. While a group changes its owner, calls wait for the new one within
@@ -39,6 +45,10 @@ export class QueueCalls {
   readonly #calls: ClusterCalls;
   /** The names of nodes by group. */
   readonly #owners = new Map<string, string>();
+  /** An owner of release 0.2.0 does not know the request. Its jobs return when their leases end. */
+  readonly #lost = new LostLeases((caller, group, calls) =>
+    this.#callOwner(caller, group, z.object({}), () => postTo(group, '/abandon', { calls }), {}),
+  );
 
   constructor(calls: ClusterCalls) {
     this.#calls = calls;
@@ -46,7 +56,7 @@ export class QueueCalls {
 
   /** Returns jobs as soon as there are any, and none after `waitMs`. */
   lease(caller: Caller, group: string, request: LeaseRequestInput): Promise<LeaseResponse> {
-    return this.#call(caller, group, leaseResponseSchema, this.#waiting(group, '/lease', request));
+    return this.#leasing(caller, group, leaseResponseSchema, this.#waiting(group, '/lease', request));
   }
 
   /** Reports what became of jobs, and returns the next ones like `lease`. */
@@ -54,7 +64,7 @@ export class QueueCalls {
     const { count = 1, waitMs = 0 } = request;
     const workGroup = count === 1 && waitMs === 0 ? group : undefined;
     const callNow = this.#waiting(group, '/work', request);
-    return this.#call(caller, group, workResponseSchema, () => ({ ...callNow(), workGroup }));
+    return this.#leasing(caller, group, workResponseSchema, () => ({ ...callNow(), workGroup }));
   }
 
   /** Reports what became of jobs. Repeating it is harmless. */
@@ -108,6 +118,30 @@ export class QueueCalls {
     };
   }
 
+  /** Like `#call`, for requests that lease jobs. The owner takes back those of each attempt whose outcome is unknown. */
+  async #leasing<Schema extends z.ZodType>(
+    caller: Caller,
+    group: string,
+    schema: Schema,
+    callNow: () => Call,
+  ): Promise<z.output<Schema>> {
+    let reported: Promise<void> | undefined;
+    const beginAttempt = () => {
+      const call = toHex(this.#calls.random.bytes(8));
+      const failed = (error: unknown): void => {
+        if (mayHaveLeased(error)) reported = this.#lost.report(caller, group, call);
+      };
+      return { headers: { [leaseCallHeader]: call }, failed };
+    };
+    try {
+      return await this.#call(caller, group, schema, () => ({ ...callNow(), beginAttempt }));
+    } finally {
+      if (reported !== undefined && caller.signal?.aborted === true) {
+        await Promise.race([reported, pause(reportMs, undefined)]);
+      }
+    }
+  }
+
   /** Errors name the group, which also tells gateways that they affect nothing else. */
   async #call<Schema extends z.ZodType>(
     caller: Caller,
@@ -128,11 +162,13 @@ export class QueueCalls {
     }
   }
 
+  /** `ifUnknown`: the result if the owner does not know the request. */
   async #callOwner<Schema extends z.ZodType>(
     caller: Caller,
     group: string,
     schema: Schema,
     callNow: () => Call,
+    ifUnknown?: z.output<Schema>,
   ): Promise<z.output<Schema>> {
     const { clock, requestTimeoutMs } = this.#calls;
     const usualMs = clock.monotonicMs() + requestTimeoutMs + (callNow().waitsMs ?? 0);
@@ -147,6 +183,8 @@ export class QueueCalls {
         const target = { endsIfHung: true, ...callNow(), ...(owner === undefined ? { avoid } : { node: owner }) };
         const { node, body } = await this.#calls.find({ ...caller, deadlineMs }, schema, target);
         if (body !== undefined) return body;
+        const isOwner = owner !== undefined || !this.#calls.hasOthers(new Set([...avoid, node]));
+        if (isOwner && ifUnknown !== undefined) return ifUnknown;
         this.#owners.delete(group);
         this.#avoid(avoid, node);
       } catch (error) {
@@ -185,9 +223,14 @@ function postTo(group: string, action: string, request: object): Call {
     method: 'POST',
     path: `/v1/queues/${topicSegment(group)}${action}`,
     body: JSON.stringify(request),
-    // A job that was leased twice returns when the first lease ends.
     repeatable: true,
   };
+}
+
+/** Whether a node may have leased jobs for an attempt that ended with this error. */
+function mayHaveLeased(error: unknown): boolean {
+  if (error instanceof GrapevineError) return error.status >= 500;
+  return !(error instanceof NodeFailure && error.kind === 'refused');
 }
 
 function stillChanging(group: string): GrapevineError {

@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { isInternalTopic } from '../log/internal-topics.ts';
 import { isMessage } from './are-messages.ts';
+import { boundedList } from './bounded-list.ts';
 import { expected } from './expected.ts';
 import { limits } from './limits.ts';
 import { type Message, messageSchema } from './node-api.ts';
@@ -34,6 +35,13 @@ export const leaseRequestSchema = z.strictObject({
   waitMs: z.int().min(0).max(limits.leaseWaitMs).default(0),
 });
 export type LeaseRequestInput = z.input<typeof leaseRequestSchema>;
+
+/** Has the id of a request for jobs. It is not in the body, because nodes of release 0.2.0 refuse unknown members. */
+export const leaseCallHeader = 'x-grapevine-lease-call';
+export const leaseCallSchema = z.string().regex(/^[0-9a-f]{16}$/, expected('16 hexadecimal digits'));
+
+/** `POST /v1/queues/GROUP/abandon`: the responses to these requests have reached no worker. Their jobs return at once, and use no attempt. */
+export const abandonRequestSchema = z.strictObject({ calls: boundedList(leaseCallSchema, 1, limits.inFlight) });
 
 export const jobSchema = z.object({
   /** The first check is faster, and the schema names what is wrong. */
@@ -70,7 +78,7 @@ const outcomeSchema = z.discriminatedUnion('outcome', [
   z.strictObject({ outcome: z.literal('release'), receipt: receiptSchema }),
 ]);
 export const settleRequestSchema = z.strictObject({
-  settlements: z.array(outcomeSchema).min(1).max(limits.leasedJobs),
+  settlements: boundedList(outcomeSchema, 1, limits.leasedJobs),
 });
 export type SettleRequest = z.output<typeof settleRequestSchema>;
 export type SettleRequestInput = z.input<typeof settleRequestSchema>;
@@ -88,7 +96,7 @@ export type WorkRequestInput = z.input<typeof workRequestSchema>;
 export const workResponseSchema = leaseResponseSchema.extend(settleResponseSchema.shape);
 export type WorkResponse = z.infer<typeof workResponseSchema>;
 
-export const extendRequestSchema = z.strictObject({ receipts: z.array(receiptSchema).min(1).max(limits.leasedJobs) });
+export const extendRequestSchema = z.strictObject({ receipts: boundedList(receiptSchema, 1, limits.leasedJobs) });
 export type ExtendRequestInput = z.input<typeof extendRequestSchema>;
 /** For each receipt the remaining time; 0 if the worker no longer has the job. */
 export const extendResponseSchema = z.object({ leaseMs: z.array(z.number()) });
@@ -97,7 +105,7 @@ export type ExtendResponse = z.infer<typeof extendResponseSchema>;
 /** Settings of a group. Those that are left out stay as they are; a new group has the defaults. */
 export const groupSettingsSchema = z.strictObject({
   /** Default: the topic with the name of the group. Topics and order cannot change once the group has delivered messages. */
-  topics: z.array(readableTopicSchema).min(1).max(limits.groupTopics).optional(),
+  topics: boundedList(readableTopicSchema, 1, limits.groupTopics).optional(),
   /** Whether messages with the same key are delivered in order, one at a time. Default: no. */
   isOrdered: z.boolean().optional(),
   /** After this many failed attempts, a message moves to the dead-letter topic. Default: 5. */
@@ -189,7 +197,7 @@ export const voteRequestSchema = z.strictObject({
   requestId: count,
   /** The node that asks, if it is about to stop and hands its groups over. */
   leaving: z.strictObject({ name: z.string(), boot: count }).optional(),
-  claims: z.array(z.strictObject({ slot: count, epoch: count, origin, boot: count })).max(256),
+  claims: boundedList(z.strictObject({ slot: count, epoch: count, origin, boot: count }), 0, 256),
 });
 /** `vector` is a consistency token. */
 export const voteResponseSchema = z.object({

@@ -92,6 +92,31 @@ export const queueMutants: readonly Mutant[] = [
     'group-queue.ts',
     'if (isInherited) this.#schedule.suspend(message, untilMs);',
     'if (isInherited && untilMs < 0) this.#schedule.suspend(message, untilMs);',
+    'lost-jobs.test.ts',
+  ),
+  mutant(
+    'delivers a message of an ordered group without writing that down',
+    'group-queue.ts',
+    'if (this.state.rules.isOrdered) this.#promise(',
+    'if (messages.length === 0) this.#promise(',
+  ),
+  mutant(
+    'changes a group without announcing it',
+    'change-writer.ts',
+    "else if (first.changes === 'nothing') this.#write(",
+    'else if (first.records.length > 0) this.#write(',
+  ),
+  mutant(
+    'ignores a change that an earlier owner has announced',
+    'change-writer.ts',
+    'this.#inDoubt = new Set(unfinished);',
+    'this.#inDoubt = new Set(unfinished.slice(0, 0));',
+  ),
+  mutant(
+    'forgets the leases of workers in a replay',
+    'group-changes.ts',
+    '[...leases, ...state.replayRecords(',
+    '[...leases.slice(0, 0), ...state.replayRecords(',
   ),
   mutant(
     'retries a message before the failure is recorded',

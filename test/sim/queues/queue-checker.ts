@@ -13,6 +13,8 @@ export const promises = {
   Q5: 'the number of an attempt never falls',
   Q6: 'each delivery has a later token than all before',
   Q7: 'in the end all nodes agree on what is settled',
+  Q8: 'a change of a group never takes effect after a later owner has served workers without it',
+  Q9: 'a message is not delivered while its extended lease lasts, whatever is replayed',
 } as const;
 
 export class BrokenPromise extends Error {
@@ -140,6 +142,6 @@ function byOrigin(a: unknown, b: unknown): number {
   return origin(a) < origin(b) ? -1 : Number(origin(a) > origin(b));
 }
 
-function nameOf({ origin, seq }: Place): string {
+export function nameOf({ origin, seq }: Place): string {
   return `${origin}:${seq}`;
 }

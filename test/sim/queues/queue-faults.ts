@@ -7,7 +7,7 @@ import type { QueueWorld } from './queue-world.ts';
 type Fault = (world: QueueWorld, node: QueueNode, forMs: number) => void;
 
 /** Cuts nodes off from the others, sometimes only in one direction. */
-function cutOff(world: QueueWorld, cut: readonly QueueNode[], forMs: number): void {
+export function cutOff(world: QueueWorld, cut: readonly QueueNode[], forMs: number): void {
   const { nodes, network, random } = world;
   const side = new Set(cut.map(({ index }) => index));
   const others = new Set(nodes.map(({ index }) => index).filter((index) => !side.has(index)));
@@ -23,7 +23,7 @@ const partition: Fault = (world, node, forMs) => {
   cutOff(world, random.below(2) === 0 ? [node] : nodes.filter(() => random.below(2) === 0), forMs);
 };
 
-const restart: Fault = (world, node, forMs) => {
+export const restart: Fault = (world, node, forMs) => {
   node.crash();
   world.schedule(forMs, () => node.start());
 };

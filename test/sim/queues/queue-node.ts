@@ -2,6 +2,7 @@ import type { Now } from '@grapevine/cluster-node/core/ports.ts';
 import type { QueueEffect, QueueEvent } from '@grapevine/cluster-node/queues/events.ts';
 import { QueueDisk, type SimEntry, type SimMessage } from '@grapevine/cluster-node/queues/queue-disk.fixture.ts';
 import { Queues } from '@grapevine/cluster-node/queues/queues.ts';
+import type { QueueRecord } from '@grapevine/cluster-node/queues/records.ts';
 import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
 import type { Random } from '@grapevine/shared/random.ts';
 import { NodeLoop } from '../node-loop.ts';
@@ -19,6 +20,8 @@ export interface QueueEnvironment {
   send(from: QueueNode, to: string, handle: (node: QueueNode) => void): void;
   /** Called with the response to a worker's request. */
   respond(node: QueueNode, effect: QueueEffect): void;
+  /** Called with the records that a node is about to write. */
+  wrote(node: QueueNode, records: readonly QueueRecord[]): void;
   names(): readonly string[];
   isLeaving(name: string): boolean;
   /** Called with every message that a node publishes itself. */
@@ -207,6 +210,7 @@ export class QueueNode {
 
   #carryOut(effect: QueueEffect): void {
     if (effect.type === 'write') {
+      this.#world.wrote(this, effect.records);
       const copies = effect.deadLetters.map(({ group, origin, seq }): SimEntry => {
         const [source] = this.disk.from(origin, seq, 1);
         const id = source?.kind === 'message' ? source.id : -1;

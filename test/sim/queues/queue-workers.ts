@@ -1,5 +1,6 @@
 import type { Delivery, Outcome, QueueEffect, QueueEvent, Settlement } from '@grapevine/cluster-node/queues/events.ts';
 import type { Random } from '@grapevine/shared/random.ts';
+import type { ChangeChecker } from './change-checker.ts';
 import type { QueueChecker } from './queue-checker.ts';
 import type { QueueNode } from './queue-node.ts';
 
@@ -7,17 +8,21 @@ export interface SimGroup {
   readonly name: string;
   readonly topics: readonly string[];
   readonly isOrdered: boolean;
+  /** Whether many of its jobs take longer than a lease. */
+  readonly isSlow?: boolean;
 }
 
 interface WorkerEnvironment {
   readonly nodes: readonly QueueNode[];
   readonly checker: QueueChecker;
+  readonly changeCheckers: ReadonlyMap<string, ChangeChecker>;
   readonly isCalm: boolean;
   schedule(delayMs: number, run: () => void): void;
 }
 
-type Request = Extract<QueueEvent, { readonly ticket: number }>;
-type WithoutTicket<Event> = Event extends Request ? Omit<Event, 'ticket' | 'group'> : never;
+type Ticketed = Extract<QueueEvent, { readonly ticket: number }>;
+type WithoutTicket<Event> = Event extends Ticketed ? Omit<Event, 'ticket' | 'group'> : never;
+export type Request = WithoutTicket<Ticketed>;
 
 const pollMs = 300;
 /** After this time without a response, a worker considers the node dead. */
@@ -30,7 +35,7 @@ export class QueueWorkers {
   readonly #world: WorkerEnvironment;
   readonly #random: Random;
   readonly #open = new Map<number, (effect: QueueEffect) => void>();
-  readonly #sent = new Map<number, { readonly group: SimGroup; readonly event: WithoutTicket<Request> }>();
+  readonly #sent = new Map<number, { readonly group: SimGroup; readonly event: Request }>();
   #ticket = 0;
 
   constructor(world: WorkerEnvironment, random: Random) {
@@ -48,6 +53,11 @@ export class QueueWorkers {
     });
   }
 
+  /** Sends a change once, as an operator would. */
+  change(group: SimGroup, node: QueueNode, change: Request): void {
+    this.#request(group, node, change, () => {});
+  }
+
   work(group: SimGroup, node = this.#anyNode()): void {
     const count = 1 + this.#random.below(4);
     this.#request(group, node, { type: 'lease', count, timeoutMs: pollMs }, (response) => {
@@ -63,7 +73,9 @@ export class QueueWorkers {
     if (!('ticket' in effect)) return;
     const { checker } = this.#world;
     const sent = this.#sent.get(effect.ticket);
-    if (effect.type === 'leased' && sent !== undefined) {
+    const changeChecker = sent && this.#world.changeCheckers.get(sent.group.name);
+    if (sent !== undefined && changeChecker !== undefined) report(changeChecker, node, sent.event, effect);
+    else if (effect.type === 'leased' && sent !== undefined) {
       for (const delivery of effect.deliveries) checker.delivered(node, sent.group, delivery);
     } else if (effect.type === 'settled' && sent?.event.type === 'settle') {
       sent.event.settlements.forEach(({ receipt, outcome }, i) => {
@@ -78,12 +90,12 @@ export class QueueWorkers {
   }
 
   #process(group: SimGroup, node: QueueNode, delivery: Delivery): void {
-    const { checker, isCalm } = this.#world;
-    const chance = this.#random.float();
+    const { isCalm } = this.#world;
+    const chance = this.#random.float() * (group.isSlow === true ? 0.1 : 1);
     const longMs = delivery.leaseMs * (chance < 0.05 ? 2 : 0.5);
     const workMs = this.#random.float() * (chance < 0.2 && !isCalm ? longMs : 30);
     if (chance > 0.95 && !isCalm) {
-      this.#world.schedule(workMs, () => checker.stopped(group.name, delivery));
+      this.#world.schedule(workMs, () => this.#stopped(group, delivery));
       return;
     }
     if (workMs < delivery.leaseMs - safetyMs) {
@@ -95,14 +107,13 @@ export class QueueWorkers {
       this.#request(group, node, { type: 'extend', receipts: [delivery] }, (response) => {
         if (response?.type === 'extended' && (response.leaseMs[0] ?? 0) > delivery.leaseMs / 2) {
           this.#world.schedule(delivery.leaseMs * 0.7, () => this.#finish(group, node, delivery, { kind: 'done' }));
-        } else checker.stopped(group.name, delivery);
+        } else this.#stopped(group, delivery);
       });
     });
   }
 
   #finish(group: SimGroup, node: QueueNode, delivery: Delivery, outcome: Outcome, attempts = 20): void {
-    const { checker } = this.#world;
-    checker.stopped(group.name, delivery);
+    this.#stopped(group, delivery);
     const settlements: Settlement[] = [{ receipt: delivery, outcome }];
     this.#request(group, node, { type: 'settle', settlements }, (response) => {
       if (response?.type !== 'settled' && attempts > 0) {
@@ -112,6 +123,11 @@ export class QueueWorkers {
     });
   }
 
+  #stopped({ name }: SimGroup, delivery: Delivery): void {
+    this.#world.checker.stopped(name, delivery);
+    this.#world.changeCheckers.get(name)?.stopped(delivery);
+  }
+
   #outcome(): Outcome {
     const chance = this.#random.float();
     if (chance < 0.08 && !this.#world.isCalm)
@@ -119,17 +135,17 @@ export class QueueWorkers {
     return chance < 0.1 ? { kind: 'reject', reason: 'useless' } : { kind: 'done' };
   }
 
-  #request(
-    group: SimGroup,
-    node: QueueNode,
-    event: WithoutTicket<Request>,
-    respond: (effect: QueueEffect | undefined) => void,
-  ): void {
+  #request(group: SimGroup, node: QueueNode, event: Request, respond: (effect: QueueEffect | undefined) => void): void {
     const ticket = ++this.#ticket;
     this.#open.set(ticket, respond);
     this.#sent.set(ticket, { group, event });
     this.#world.schedule(0.2 + this.#random.float(), () => {
-      if (node.queues !== undefined) node.loop.run(() => node.step({ ...event, ticket, group: group.name }));
+      if (node.queues === undefined) return;
+      node.loop.run(() => {
+        if (event.type === 'replay' || event.type === 'define')
+          this.#world.changeCheckers.get(group.name)?.askedToRepeat(node);
+        node.step({ ...event, ticket, group: group.name });
+      });
     });
     this.#world.schedule(timeoutMs, () => {
       if (this.#open.delete(ticket)) respond(undefined);
@@ -147,5 +163,17 @@ export class QueueWorkers {
     const node = nodes[this.#random.below(nodes.length)];
     if (node === undefined) throw new RangeError('A cluster has nodes.');
     return node;
+  }
+}
+
+function report(checker: ChangeChecker, node: QueueNode, request: Request, response: QueueEffect): void {
+  if (response.type === 'leased') checker.served(node, response.deliveries);
+  else if (response.type === 'refused' && response.why === 'no-group') checker.served(node, []);
+  else if (response.type === 'extended' && request.type === 'extend') {
+    for (const [i, receipt] of request.receipts.entries()) checker.extended(receipt, response.leaseMs[i] ?? 0);
+  } else if (response.type === 'settled' && request.type === 'settle') {
+    for (const [i, { receipt, outcome }] of request.settlements.entries()) {
+      if (response.results[i] === 'settled' && outcome.kind !== 'retry') checker.settled(receipt);
+    }
   }
 }

@@ -1,8 +1,10 @@
 import type { QueueEffect } from '@grapevine/cluster-node/queues/events.ts';
 import type { SimMessage } from '@grapevine/cluster-node/queues/queue-disk.fixture.ts';
+import type { QueueRecord } from '@grapevine/cluster-node/queues/records.ts';
 import { SeededRandom } from '@grapevine/shared/random.ts';
 import { EventQueue } from '../event-queue.ts';
 import { Network } from '../network.ts';
+import type { ChangeChecker } from './change-checker.ts';
 import { QueueChecker } from './queue-checker.ts';
 import { type QueueEnvironment, QueueNode } from './queue-node.ts';
 import { QueueWorkers } from './queue-workers.ts';
@@ -18,7 +20,11 @@ export class QueueWorld implements QueueEnvironment {
   readonly voters: readonly string[];
   readonly nodes: readonly QueueNode[];
   readonly checker: QueueChecker;
+  /** By name, for the groups that an operator changes. `checker` checks the others. */
+  readonly changeCheckers = new Map<string, ChangeChecker>();
   readonly workers: QueueWorkers;
+  /** Called with each record that a node is about to write. */
+  readonly onRecord = new Set<(node: QueueNode, record: QueueRecord) => void>();
   isCalm = false;
   readonly #events = new EventQueue();
   #nowMs = 0;
@@ -59,6 +65,10 @@ export class QueueWorld implements QueueEnvironment {
 
   respond(node: QueueNode, effect: QueueEffect): void {
     this.workers.respond(node, effect);
+  }
+
+  wrote(node: QueueNode, records: readonly QueueRecord[]): void {
+    for (const record of records) for (const listener of this.onRecord) listener(node, record);
   }
 
   published(message: SimMessage, origin: string, seq: number): void {

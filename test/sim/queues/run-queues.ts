@@ -1,6 +1,8 @@
 import type { Priority } from '@grapevine/cluster-node/queues/message.ts';
+import { ChangeChecker } from './change-checker.ts';
 import { BrokenPromise } from './queue-checker.ts';
 import { calm, disturb } from './queue-faults.ts';
+import { changeOften, loseOwnersOften, redefinedGroup, replayedGroup } from './queue-operator.ts';
 import type { SimGroup } from './queue-workers.ts';
 import { QueueWorld } from './queue-world.ts';
 
@@ -19,8 +21,10 @@ const groups: readonly SimGroup[] = [
   { name: 'mails', topics: ['mails'], isOrdered: false },
   { name: 'billing', topics: ['orders', 'refunds'], isOrdered: true },
 ];
+const usualTopics = ['mails', 'orders', 'refunds', 'news'];
 
-/** Runs queues under faults, ends the faults, and checks that everything is settled. `prepare` can plan more for the run. */
+/** Runs queues under faults, ends the faults, and checks that everything is settled. With every fourth seed, an operator changes further groups.
+ * `prepare` can plan more for the run. */
 export function runQueues(seed: number, prepare?: (world: QueueWorld) => void): QueueRun {
   const voters = seed % 3 === 0 ? 5 : 3;
   const world = new QueueWorld(seed, voters + (seed % 2), voters);
@@ -34,8 +38,11 @@ export function runQueues(seed: number, prepare?: (world: QueueWorld) => void): 
       if (group.isOrdered) world.workers.define(group, start);
       else start();
     }
-    publishOften(world, 0);
-    disturb(world);
+    const hasOperator = seed % 4 === 0;
+    if (hasOperator) for (const group of [replayedGroup, redefinedGroup]) operate(world, group);
+    publishOften(world, hasOperator ? [...usualTopics, replayedGroup.name, redefinedGroup.name] : usualTopics, 0);
+    // Among all other faults, few changes would find an owner.
+    if (seed % 8 !== 4) disturb(world);
     world.runUntil(faultsMs);
     calm(world);
     waitUntilSettled(world);
@@ -44,6 +51,15 @@ export function runQueues(seed: number, prepare?: (world: QueueWorld) => void): 
     return { world, error };
   }
   return { world, error: undefined };
+}
+
+function operate(world: QueueWorld, group: SimGroup): void {
+  const checker = new ChangeChecker(group.name, () => world.nowMs());
+  world.changeCheckers.set(group.name, checker);
+  world.onRecord.add((node, record) => checker.wrote(node, record));
+  for (let worker = 0; worker < 2; worker++) world.workers.work(group);
+  changeOften(world, group);
+  loseOwnersOften(world, group);
 }
 
 function waitUntilSettled(world: QueueWorld): void {
@@ -55,18 +71,18 @@ function waitUntilSettled(world: QueueWorld): void {
   throw new BrokenPromise('Q1', `${left.join(' and ')} were left ${calmMs} ms after the faults`);
 }
 
-function publishOften(world: QueueWorld, id: number): void {
+function publishOften(world: QueueWorld, topics: readonly string[], id: number): void {
   const { random } = world;
   world.schedule(random.float() * 40, () => {
     if (world.isCalm) return;
     const node = anyOf(world.nodes, random.below(world.nodes.length));
     if (node.queues !== undefined) {
-      const topic = anyOf(['mails', 'orders', 'refunds', 'news'], random.below(4));
+      const topic = anyOf(topics, random.below(topics.length));
       const key = random.below(3) === 0 ? undefined : `key-${random.below(4)}`;
       const priority = random.below(3) as Priority;
       node.publish({ id, topic, key, priority }, random.below(6) === 0 ? random.below(3_000) : 0);
     }
-    publishOften(world, id + 1);
+    publishOften(world, topics, id + 1);
   });
 }
 

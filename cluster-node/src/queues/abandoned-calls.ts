@@ -1,0 +1,19 @@
+/** Enough for the requests that can wait in the sockets of a node while it is stalled. */
+const most = 10_000;
+
+/** The last calls for messages that their senders have given up. Such a call can arrive after the news of its end. */
+export class AbandonedCalls {
+  readonly #calls = new Set<string>();
+
+  add(calls: readonly string[]): void {
+    for (const call of calls) this.#calls.add(call);
+    for (const oldest of this.#calls) {
+      if (this.#calls.size <= most) return;
+      this.#calls.delete(oldest);
+    }
+  }
+
+  has(call: string | undefined): boolean {
+    return call !== undefined && this.#calls.has(call);
+  }
+}
