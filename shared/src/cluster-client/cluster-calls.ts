@@ -117,6 +117,9 @@ export interface CallResponse<Body> {
   readonly body: Body;
 }
 
+/** A timeout counts against a node only if the caller left it this long. Clients choose their deadlines, but all share the nodes. */
+const fairTimeMs = 1_000;
+
 /** Calls the best available node, and others if `mayRetryElsewhere` allows it, within one deadline. */
 export class ClusterCalls {
   readonly clock: Clock;
@@ -325,7 +328,9 @@ export class ClusterCalls {
       return { node: channel.url, status: response.status, body: decoded };
     } catch (error) {
       attempt?.failed(error);
-      const outcome = this.#blame(channel, error) ? 'failed' : 'refused';
+      const isHurried = (caller.deadlineMs ?? Number.POSITIVE_INFINITY) - startedMs < fairTimeMs;
+      const isCallersFault = isHurried && error instanceof NodeFailure && error.kind === 'timeout';
+      const outcome = !isCallersFault && this.#blame(channel, error) ? 'failed' : 'refused';
       this.#options.onAttempt?.({ node: channel.url, outcome, ms: elapsedMs() });
       throw error;
     } finally {

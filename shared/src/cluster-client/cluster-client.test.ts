@@ -376,6 +376,16 @@ test('a call ends at the deadline of the caller, if that is earlier than the tim
   await client.stop();
 });
 
+test('a short deadline of the caller does not count against the node', async () => {
+  await using slow = await startScriptedNode(() => undefined);
+  const outcomes: string[] = [];
+  const client = clientFor([slow.url], 600_000, ({ outcome }) => void outcomes.push(outcome));
+  const hurried = { ...ada, deadlineMs: systemClock.monotonicMs() + 500 };
+  await assert.rejects(client.topics(hurried, { limit: 1 }), withCode('UPSTREAM_TIMEOUT'));
+  assert.ok(!outcomes.includes('failed'));
+  await client.stop();
+});
+
 test('a read that meets a hung node still has time for another one', async () => {
   await using under = await startClient(1);
   await using hanging = await startScriptedNode(() => undefined, under.cluster.seeds);
