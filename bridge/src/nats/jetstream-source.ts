@@ -71,7 +71,7 @@ export class JetStreamSource implements Source {
 function requireLimitsRetention({ config: { name, retention } }: StreamInfo): void {
   if (retention === RetentionPolicy.Limits) return;
   throw new Error(
-    `the stream ${name} has the retention "${retention}", which would remove messages before they are copied; expected "limits". Read a stream that has ${name} as its source instead`,
+    `the stream ${name} has the retention "${retention}", which would remove messages before they are copied; expected "limits"`,
   );
 }
 

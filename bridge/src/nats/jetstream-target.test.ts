@@ -228,3 +228,17 @@ test('a message that a full replicated stream has refused is stored when there i
   await store(job);
   assert.equal((await streams.info('FULL')).state.messages, 2);
 });
+
+test('a refused message is not taken for the copy with another subject that was consumed meanwhile', async () => {
+  const { streams } = await manager();
+  await streams.add({ name: 'BUSY', subjects: ['first', 'second'], max_msgs: 1, discard: 'new' });
+  const job = jobOf('for both');
+  const [first, second] = await Promise.all(
+    ['first', 'second'].map((subject) => openTarget('BUSY', new Date(), job.topic, undefined, { subject })),
+  );
+  await first.store(job, []);
+  await assert.rejects(second.store(job, []), /maximum messages/);
+  await streams.deleteMessage('BUSY', 1);
+  await second.store(job, []);
+  assert.equal((await streams.getMessage('BUSY', { seq: 2 }))?.subject, 'second');
+});

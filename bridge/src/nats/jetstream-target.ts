@@ -8,7 +8,7 @@ import { bodyOf } from '../message-body.ts';
 import { type Target, UnsupportedMessage } from '../target.ts';
 import { ensureStream } from './ensure-stream.ts';
 import { KnownCopies } from './known-copies.ts';
-import { NatsStream, nanosPerMs, placeOf, placePrefix, responseMs } from './nats-stream.ts';
+import { NatsStream, placeOf, placePrefix, responseMs } from './nats-stream.ts';
 import { copyIn, isCopyOf, natsIdsOf } from './stored-copy.ts';
 import { covers, subjectOf, subjectsFor } from './subjects.ts';
 
@@ -16,6 +16,8 @@ type NatsConfig = NonNullable<OutgoingConfig['nats']>;
 
 /** Codes of the errors for messages above the stream's `max_msg_size`, and for headers above 64 KiB. */
 const tooLarge: readonly number[] = [10_054, 10_097];
+/** Code of the error with which NATS 2.11 and later refuse an id while they store another message with it. */
+const idInProcess = 10_158;
 /** Code of the error with which a full stream refuses a message. */
 const notStored = 10_077;
 
@@ -32,18 +34,17 @@ interface Copy {
   readonly copyId: string;
 }
 
-/** What earlier attempts to store a message have left open. */
+/** Says that an earlier attempt may have stored a message. */
 interface Doubt {
-  /** They may have stored it since this time. */
-  readonly sinceMs: number;
-  /** Whether the server would recognize the next attempt as a repetition of them, within its window for duplicates. */
-  readonly hasSameIds: boolean;
+  /** When that attempt began; undefined once the stream was searched for its copy. */
+  readonly sinceMs: number | undefined;
   /** For `natsIdsOf`. */
   readonly round: number;
 }
 
-/** The server knows the id of a message, but has not stored it. */
+/** The server knows the id of a message, but has not stored it, or not yet. */
 class IdWithoutMessage extends Error {}
+class UnclaimedSubject extends Error {}
 
 /** Copies messages to a stream of NATS JetStream. */
 export class JetStreamTarget implements Target {
@@ -106,7 +107,7 @@ export class JetStreamTarget implements Target {
     await session?.then(({ stream }) => stream.close()).catch(() => undefined);
   }
 
-  /** Connects if necessary. Any error except a refusal of the message ends the connection, so that the next call finds the stream as it is then. */
+  /** Connects if necessary. An error that is not the stream's response to a message ends the connection, so that the next call finds the stream as it is then. */
   async #connected<Result>(work: (session: Session) => Promise<Result>): Promise<Result> {
     this.#session ??= NatsStream.open(this.#config, this.#timeoutMs, async (stream) => {
       const info = await ensureStream(stream, this.#subjects);
@@ -117,7 +118,7 @@ export class JetStreamTarget implements Target {
     try {
       return await work(await session);
     } catch (error) {
-      if (this.#session === session && !isRefusal(error)) await this.close();
+      if (this.#session === session && !isResponseOfStream(error)) await this.close();
       throw error;
     }
   }
@@ -127,44 +128,49 @@ export class JetStreamTarget implements Target {
     const key = `${subject} ${copyId}`;
     const createdMs = message.createdAt.getTime();
     // Another instance of the bridge may have had the message.
-    const inherited = message.attempt > 1 ? { sinceMs: createdMs, hasSameIds: false, round: 0 } : undefined;
-    const doubt = this.#doubts.get(key) ?? inherited;
-    const isUnprotected = doubt !== undefined && !isRecognized(doubt, session.info);
+    const doubt = this.#doubts.get(key) ?? (message.attempt > 1 ? { sinceMs: createdMs, round: 0 } : undefined);
     // A node that could not be reached can return with an old message. Its client may have published it again, to another node.
     if (createdMs < this.#known.sinceMs) await this.#known.readBack(session.stream, createdMs);
-    else if (isUnprotected) await this.#known.readBack(session.stream, doubt.sinceMs);
+    else if (doubt?.sinceMs !== undefined) await this.#known.readBack(session.stream, doubt.sinceMs);
     const known = this.#known.get(subject, copyId);
     if (known === undefined || !isCopyOf(message, known)) {
-      const round = doubt?.round ?? 0;
-      const sinceMs = doubt === undefined || isUnprotected ? Date.now() : doubt.sinceMs;
-      try {
-        await this.#publishOnce(copy, session, round, doubt !== undefined);
-      } catch (error) {
-        const hasSameIds = !(error instanceof IdWithoutMessage);
-        if (error instanceof UnsupportedMessage) this.#doubts.delete(key);
-        else this.#doubts.set(key, { sinceMs, hasSameIds, round: hasSameIds ? round : round + 1 });
+      const startMs = Date.now();
+      await publishOnce(copy, session, doubt).catch((error: unknown) => {
+        const left = doubtAfter(error, startMs, doubt);
+        if (left === undefined) this.#doubts.delete(key);
+        else this.#doubts.set(key, left);
         throw error;
-      }
+      });
       this.#known.add({ copyId, subject, messageId: message.id, digest: digestOf(message), storedMs: Date.now() });
     }
     this.#doubts.delete(key);
   }
+}
 
-  /** Believes that the message is a duplicate only if the stream has its copy, or if it was tried before and the copy may have been consumed. */
-  async #publishOnce(copy: Copy, session: Session, round: number, wasTried: boolean): Promise<void> {
-    const { message, subject, copyId } = copy;
-    for (const natsId of natsIdsOf(copyId, subject, message, round)) {
-      const { duplicate, seq } = await publish(copy, natsId, session);
-      if (!duplicate) return;
-      // Replicated streams of NATS 2.10 remember the ids of messages that they have refused.
-      if (seq === 0) throw new IdWithoutMessage('the stream has not stored the message; it may be full');
-      const first = await session.stream.messageAt(seq);
-      if (first === undefined && wasTried) return;
-      const stored = first && copyIn(first.subject, () => first.header, first.time.getTime());
-      if (stored?.copyId === copyId && stored.subject === subject && isCopyOf(message, stored)) return;
-    }
-    // The last id names only this message and subject.
+/** Believes that the message is a duplicate only if the stream has its copy, or if there is a doubt and the copy may have been consumed. */
+async function publishOnce(copy: Copy, session: Session, doubt: Doubt | undefined): Promise<void> {
+  const { message, subject, copyId } = copy;
+  const natsIds = natsIdsOf(copyId, subject, message, doubt?.round ?? 0);
+  for (const natsId of natsIds) {
+    const { duplicate, seq } = await publish(copy, natsId, session);
+    if (!duplicate) return;
+    // Replicated streams know an id before they store its message. With NATS 2.10, they keep it if they refuse the message.
+    if (seq === 0 && doubt !== undefined) break;
+    if (seq === 0) continue;
+    const first = await session.stream.messageAt(seq);
+    if (first === undefined && (doubt !== undefined || natsId === natsIds.at(-1))) return;
+    const stored = first && copyIn(first.subject, () => first.header, first.time.getTime());
+    if (stored?.copyId === copyId && stored.subject === subject && isCopyOf(message, stored)) return;
   }
+  throw new IdWithoutMessage('the stream has not stored the message; it may be full');
+}
+
+/** Returns what is in doubt after an attempt that began at `startMs` has failed. */
+function doubtAfter(error: unknown, startMs: number, before: Doubt | undefined): Doubt | undefined {
+  if (error instanceof UnsupportedMessage) return undefined;
+  const isRefused = error instanceof JetStreamApiError || error instanceof UnclaimedSubject;
+  if (isRefused) return before && { ...before, sinceMs: undefined };
+  return { sinceMs: startMs, round: (before?.round ?? 0) + (error instanceof IdWithoutMessage ? 1 : 0) };
 }
 
 async function publish({ message, path, subject }: Copy, msgID: string, { stream, info }: Session): Promise<PubAck> {
@@ -178,7 +184,11 @@ async function publish({ message, path, subject }: Copy, msgID: string, { stream
   const ack = await stream.manager
     .jetstream()
     .publish(subject, bodyOf(message), { ...options, timeout: stream.timeoutMs })
-    .catch((error: unknown) => Promise.reject(explained(error, subject)));
+    .catch((error: unknown) => {
+      if (error instanceof JetStreamApiError && error.code === idInProcess)
+        return { stream: stream.name, duplicate: true, seq: 0 };
+      throw explained(error, subject);
+    });
   if (ack.stream !== stream.name)
     throw new Error(`the stream ${ack.stream} takes messages with the subject ${subject}`);
   return ack;
@@ -190,15 +200,10 @@ function explained(error: unknown, subject: string): unknown {
   if (error instanceof JetStreamApiError && tooLarge.includes(error.code)) return new UnsupportedMessage(error.message);
   const isUnclaimed =
     error instanceof Error && error.cause instanceof errors.RequestError && error.cause.isNoResponders();
-  return isUnclaimed ? new Error(`no stream takes messages with the subject ${subject}`) : error;
+  return isUnclaimed ? new UnclaimedSubject(`no stream takes messages with the subject ${subject}`) : error;
 }
 
-function isRefusal(error: unknown): boolean {
+function isResponseOfStream(error: unknown): boolean {
   const isFull = error instanceof JetStreamApiError && error.code === notStored;
   return isFull || error instanceof UnsupportedMessage || error instanceof IdWithoutMessage;
-}
-
-/** Half of the window, because the next attempt takes some of it as well. */
-function isRecognized({ sinceMs, hasSameIds }: Doubt, { config }: StreamInfo): boolean {
-  return hasSameIds && Date.now() - sinceMs < config.duplicate_window / nanosPerMs / 2;
 }

@@ -25,7 +25,7 @@ const separator = '+';
 export function natsIdsOf(copyId: string, subject: string, { id }: Job, round: number): readonly string[] {
   const variant = (...parts: readonly unknown[]): string =>
     copyId + separator + hash('sha256', JSON.stringify([round, ...parts])).slice(0, 16);
-  return [round === 0 ? copyId : variant(), variant(subject), variant(subject, id)];
+  return [...(round === 0 ? [copyId] : []), variant(subject), variant(subject, id)];
 }
 
 /** Returns undefined for a message of another program. `headersOf` may throw, as the library does for headers that it cannot decode. */
