@@ -5,6 +5,7 @@ import { describe, test } from 'node:test';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { ask } from '../testing/ask.ts';
 import { allEngines, type EngineGateway, startEngineGateway } from '../testing/engine-gateway.ts';
+import type { RequestHandler } from '../testing/recording-upstream.ts';
 
 /** Starts an upload without a length that is long enough to be streamed. */
 function upload({ url }: EngineGateway) {
@@ -20,18 +21,27 @@ async function failures(gateway: EngineGateway): Promise<number | undefined> {
 
 for (const engine of allEngines) {
   describe(`what does not count against an upstream, by ${engine}`, () => {
-    test('an upload that is too large, is cancelled, or stalls', async () => {
+    test('an upload that is too large or is cancelled', async () => {
       let started = 0;
-      const route = { maxBodyBytes: 100_000, timeoutMs: 1_000 };
-      await using gateway = await startEngineGateway(engine, (incoming) => void (incoming.resume() && started++), {
-        route,
-      });
-      const [large, cancelled, stalled] = [upload(gateway), upload(gateway), upload(gateway)];
-      const statuses = [large, stalled].map(async (one) => (await once(one, 'response'))[0].statusCode);
-      await until('all have reached the upstream', () => started === 3);
-      large.end(Buffer.alloc(70_000));
+      const count: RequestHandler = (incoming) => {
+        incoming.resume();
+        started++;
+      };
+      await using gateway = await startEngineGateway(engine, count, { route: { maxBodyBytes: 100_000 } });
+      const [large, cancelled] = [upload(gateway), upload(gateway)];
+      await until('both have reached the upstream', () => started === 2);
       cancelled.destroy();
-      assert.deepEqual(await Promise.all(statuses), [413, 408]);
+      const [response] = await once(large.end(Buffer.alloc(70_000)), 'response');
+      assert.equal(response.statusCode, 413);
+      assert.equal(await failures(gateway), 0);
+    });
+
+    test('an upload that stalls', async () => {
+      await using gateway = await startEngineGateway(engine, (incoming) => void incoming.resume(), {
+        route: { timeoutMs: 1_000 },
+      });
+      const [response] = await once(upload(gateway), 'response');
+      assert.equal(response.statusCode, 408);
       assert.equal(await failures(gateway), 0);
     });
 
