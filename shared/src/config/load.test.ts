@@ -140,3 +140,12 @@ test('origins of any scheme are accepted and normalized to the form that browser
     assert.equal(originOf(origin), undefined, origin);
   }
 });
+
+test('mistakes in the YAML of the file and of variables are reported with their place', () => {
+  assert.match(problemsOf('gateway:\n  cors: {origins: [*.example.org]}\n').join(), /^2:20 this alias has no anchor/);
+  for (const text of ['*.example.org', '!data', '&data', '"data', '[a, b']) {
+    const { problems } = checkConfig({ environment: { GRAPEVINE_NODE__DATA_DIR: text } });
+    assert.equal(problems[0]?.place, 'GRAPEVINE_NODE__DATA_DIR', text);
+  }
+  assert.equal(checkConfig({ environment: { GRAPEVINE_NODE__DATA_DIR: '@data' } }).config?.node.dataDir, '@data');
+});

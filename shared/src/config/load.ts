@@ -1,9 +1,10 @@
 import { readFileSync } from 'node:fs';
-import { isMap, isNode, isScalar, isSeq, LineCounter, parseDocument } from 'yaml';
+import { isMap, isNode, isScalar, isSeq } from 'yaml';
 import type { z } from 'zod';
 import { decodeText } from '../decode-text.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
 import { parseWritten } from '../parse-written.ts';
+import { type Position, parseYaml } from '../parse-yaml.ts';
 import { type Config, configSchema } from './schema.ts';
 
 const environmentPrefix = 'GRAPEVINE_';
@@ -11,6 +12,8 @@ const environmentPrefix = 'GRAPEVINE_';
 export interface ConfigSources {
   /** Path of the YAML file. Without it, only defaults and the environment apply. */
   readonly file?: string | undefined;
+  /** The content of `file`, if it is not to be read from the disk. */
+  readonly text?: string;
   readonly environment: Readonly<Record<string, string | undefined>>;
 }
 
@@ -39,32 +42,30 @@ export interface CheckedConfig {
   readonly problems: readonly ConfigProblem[];
   /** The text of the file; empty without one. */
   readonly text: string;
-  /** Options that the file and the environment set, without defaults; absent if the file has syntax errors. */
+  /** Options that the file and the environment set, without defaults; absent if they have syntax errors. */
   readonly options?: unknown;
 }
 
 export function checkConfig(sources: ConfigSources): CheckedConfig {
-  const lines = new LineCounter();
-  const text = readSource(sources.file);
-  const document = parseDocument(text, { lineCounter: lines, prettyErrors: false });
-  const at = (offset: number): string => {
-    const { line, col } = lines.linePos(offset);
-    return `${sources.file}:${line}:${col}`;
-  };
-  if (document.errors.length > 0) {
-    return { text, problems: document.errors.map((error) => ({ place: at(error.pos[0]), message: error.message })) };
+  const text = sources.text ?? readSource(sources.file);
+  const yaml = parseYaml(text);
+  const inFile = ({ line, column }: Position): string => `${sources.file}:${line}:${column}`;
+  const at = (offset: number): string => inFile(yaml.positionOf(offset));
+  if (yaml.problems.length > 0) {
+    return { text, problems: yaml.problems.map((problem) => ({ place: inFile(problem), message: problem.message })) };
   }
-  const tree: unknown = document.toJS() ?? {};
+  const tree = yaml.value ?? {};
   if (typeof tree !== 'object' || tree === null || Array.isArray(tree)) {
     return { text, problems: [{ place: at(0), message: 'expected sections such as `gateway:` at the top level' }] };
   }
-  const overrides = applyEnvironment(tree as Record<string, unknown>, sources.environment);
+  const { overrides, problems } = applyEnvironment(tree as Record<string, unknown>, sources.environment);
+  if (problems.length > 0) return { text, problems };
   const parsed = parseWritten(configSchema, tree);
   if (parsed.success) return { config: parsed.data, problems: [], text, options: tree };
   const placeOf = (path: readonly PropertyKey[]): string => {
     const variable = overrides.get(path.map(String).join('.'));
     if (variable !== undefined) return variable;
-    const offset = offsetOf(document.contents, path);
+    const offset = offsetOf(yaml.document.contents, path);
     return sources.file === undefined ? 'configuration' : at(offset ?? 0);
   };
   return { text, options: tree, problems: parsed.error.issues.flatMap((issue) => explain(issue, placeOf)) };
@@ -93,20 +94,24 @@ function explain(issue: z.core.$ZodIssue, placeOf: (path: readonly PropertyKey[]
   return [{ place: placeOf(issue.path), message: `${name(issue.path)}: ${issue.message}` }];
 }
 
-/** Writes environment variables into `tree`. Returns which variable set which path. */
+/** Writes environment variables into `tree`. Returns which variable set which path, and those that are not valid YAML. */
 function applyEnvironment(
   tree: Record<string, unknown>,
   environment: Readonly<Record<string, string | undefined>>,
-): Map<string, string> {
-  const written = new Map<string, string>();
+): { readonly overrides: ReadonlyMap<string, string>; readonly problems: readonly ConfigProblem[] } {
+  const overrides = new Map<string, string>();
+  const problems: ConfigProblem[] = [];
   for (const [variable, text] of Object.entries(environment)) {
     // Options contain two underscores; variables of the CLI (GRAPEVINE_URL, GRAPEVINE_TOKEN) contain single ones only.
     if (text === undefined || !variable.startsWith(environmentPrefix) || !variable.includes('__')) continue;
     const path = variable.slice(environmentPrefix.length).split('__').map(camelCase);
-    setPath(tree, path, parseDocument(text).toJS());
-    written.set(path.join('.'), variable);
+    const { value, problems: mistakes } = parseYaml(text);
+    // YAML reserves some first characters, such as @ and %, but keeps such a text as it is.
+    if (value !== text) problems.push(...mistakes.map(({ message }) => ({ place: variable, message })));
+    setPath(tree, path, value);
+    overrides.set(path.join('.'), variable);
   }
-  return written;
+  return { overrides, problems };
 }
 
 function camelCase(words: string): string {

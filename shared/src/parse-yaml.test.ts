@@ -1,0 +1,38 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { parseYaml } from './parse-yaml.ts';
+
+test('reports the place of what would crash or silently change a value', () => {
+  const mistakes = [
+    ['a: 1\nhosts: [*.example.org]', /^2:9 .* begins with \* in quotes$/],
+    ['a: &a [*a]', /^1:8 .* part of the value/],
+    ['password: !secret', /^1:11 .* begins with ! in quotes$/],
+    ['password: ! secret', /^1:13 .* begins with ! in quotes$/],
+    ['password: &secret', /^1:18 .* begins with & in quotes$/],
+    ['a: !!binary aGk=', /^1:4 tags are not supported/],
+    ['const: #fff', /^1:8 .* begins with # in quotes$/],
+    ['enum: [01234]', /^1:8 YAML reads this as the number 1234;/],
+    ['maximum: .inf', /^1:10 YAML reads this as the number Infinity;/],
+    ['{type:object}', /^1:2 expected `key: value`/],
+    ['{title: red, white}', /^1:14 expected `key: value`/],
+    ['{"a": 1, // why\n"b": 2}', /^1:10 comments begin with #/],
+    ['name: {{ name }}', /^1:8 expected a text as the key/],
+    ['name: “ada”', /^1:7 these are typographic quotes/],
+    ['a:\n\u00a0\u00a0b: 1', /^2:1 found a no-break space/],
+    ['- a\n  - b', /^1:3 an item of a list continues this text/],
+    ['a: 1\na: 2', /^2:1 Map keys must be unique/],
+    ['a: 1\n---\na: 2', /^2:1 expected one document/],
+    ['<<: 1', /^1:1 Merge sources must be maps/],
+  ];
+  for (const [text, expected] of mistakes) {
+    const problems = parseYaml(text).problems.map(({ line, column, message }) => `${line}:${column} ${message}`);
+    assert.match(problems.join('\n'), expected, text);
+  }
+});
+
+test('keeps keys as they were typed, and applies aliases and merge keys', () => {
+  const text = '007: &a {x: 0.5, y: "*.org"} #one\n1.10: #two\n  <<: *a\n  x: 0\nnone: # later\n';
+  const { value, problems } = parseYaml(text);
+  assert.deepEqual(problems, []);
+  assert.deepEqual(value, { '007': { x: 0.5, y: '*.org' }, '1.10': { x: 0, y: '*.org' }, none: null });
+});

@@ -1,0 +1,110 @@
+import { type Document, isNode, LineCounter, type Node, parseDocument, type Scalar, visit } from 'yaml';
+
+export interface Position {
+  readonly line: number;
+  readonly column: number;
+}
+
+export interface YamlProblem extends Position {
+  readonly message: string;
+}
+
+export interface ParsedYaml {
+  /** Use it only if there are no problems. */
+  readonly value: unknown;
+  readonly problems: readonly YamlProblem[];
+  readonly document: Document;
+  positionOf(offset: number): Position;
+}
+
+interface Mistake {
+  readonly offset: number;
+  readonly message: string;
+}
+
+/** Replaces the library's messages that are meant for programmers. */
+const messages: Readonly<Record<string, string>> = {
+  MULTIPLE_DOCS: 'expected one document, found a second one',
+  NON_STRING_KEY: 'expected a text as the key; put a text that begins with { or [ in quotes',
+  TAG_RESOLVE_FAILED: 'tags are not supported; put a text that begins with ! in quotes',
+};
+
+/**
+ * Parses YAML 1.2 that people wrote, with merge keys (`<<`). Keys are always texts. Besides syntax errors, it reports valid YAML that silently
+ * gives another value than the one that was typed. Never throws.
+ */
+export function parseYaml(text: string): ParsedYaml {
+  const lineCounter = new LineCounter();
+  const options = {
+    prettyErrors: false,
+    logLevel: 'error',
+    merge: true,
+    stringKeys: true,
+    resolveKnownTags: false,
+  } as const;
+  const document = parseDocument(text, { ...options, lineCounter });
+  const positionOf = (offset: number): Position => {
+    const { line, col } = lineCounter.linePos(offset);
+    return { line, column: col };
+  };
+  const mistakes: Mistake[] = [...document.errors, ...document.warnings].map(({ pos, code, message }) => ({
+    offset: pos[0],
+    message: messages[code] ?? message,
+  }));
+  let value: unknown;
+  try {
+    if (mistakes.length === 0) mistakes.push(...mistakesIn(document, text));
+    if (mistakes.length === 0 || document.errors.length > 0) value = document.toJS();
+  } catch (error) {
+    // Aliases that expand to too much, or a merge of something that is no map.
+    if (mistakes.length === 0) mistakes.push({ offset: 0, message: (error as Error).message });
+  }
+  const problems = mistakes.map(({ offset, message }) => ({ ...positionOf(offset), message }));
+  return { value, problems, document, positionOf };
+}
+
+function mistakesIn(document: Document, text: string): Mistake[] {
+  const mistakes: Mistake[] = [];
+  const report = (node: Node, message: string | undefined): void => {
+    if (message !== undefined) mistakes.push({ offset: node.range?.[0] ?? 0, message });
+  };
+  visit(document, {
+    Alias(_key, alias, ancestors) {
+      const target = alias.resolve(document);
+      if (target === undefined) report(alias, 'this alias has no anchor; put a text that begins with * in quotes');
+      else if (ancestors.includes(target)) report(alias, 'this alias is part of the value that it refers to');
+    },
+    Map(_key, { flow, items }) {
+      for (const { key, value } of flow === true ? items : []) {
+        if (!isNode(key)) continue;
+        if (/^\/[/*]/.test(sourceOf(key, text))) report(key, 'comments begin with #, and JSON has none');
+        else if (value === null) report(key, 'expected `key: value`; put a text with a comma in quotes');
+      }
+    },
+    Scalar(_key, scalar) {
+      if (scalar.type === 'PLAIN') report(scalar, mistakeInUnquoted(scalar, text));
+    },
+  });
+  return mistakes;
+}
+
+function mistakeInUnquoted(scalar: Scalar, text: string): string | undefined {
+  const { value, tag, anchor, range } = scalar;
+  const source = sourceOf(scalar, text);
+  if (tag === '!') return 'put a text that begins with ! in quotes';
+  if (source === '' && anchor !== undefined) return 'this anchor has no value; put a text that begins with & in quotes';
+  if (source === '' && /^ *#[^\s#]/.test(text.slice(range?.[0]))) {
+    return 'the value is missing; put a text that begins with # in quotes';
+  }
+  if (typeof value === 'number' && (/^[-+]?0\d/.test(source) || !Number.isFinite(value))) {
+    return `YAML reads this as the number ${value}; write a finite number without leading zeros, or a text in quotes`;
+  }
+  if (/^[“”„‘’].*[“”‘’]$/s.test(source)) return 'these are typographic quotes; use " or \'';
+  if (/^\s|\s$/.test(source)) return 'found a no-break space or a similar character; use ordinary spaces';
+  if (/\n\s*- /.test(source)) return 'an item of a list continues this text; check the indentation of the next lines';
+  return undefined;
+}
+
+function sourceOf({ range }: Node, text: string): string {
+  return text.slice(range?.[0], range?.[1]);
+}
