@@ -59,7 +59,9 @@ function parseText(text: string, path: string): unknown {
 }
 
 export async function writeClusterFile(dataDir: string, content: ClusterFile): Promise<void> {
-  await writePrivateFile(clusterFilePath(dataDir), `${JSON.stringify(content, undefined, 2)}\n`);
+  const path = clusterFilePath(dataDir);
+  parseInput(clusterFileSchema, content, path, 'DATA_DIR_UNUSABLE');
+  await writePrivateFile(path, `${JSON.stringify(content, undefined, 2)}\n`);
 }
 
 export async function removeClusterFile(dataDir: string): Promise<void> {

@@ -1,12 +1,9 @@
-import { readFile } from 'node:fs/promises';
 import { systemClock } from '@grapevine/shared/clock.ts';
-import { decodeText } from '@grapevine/shared/decode-text.ts';
 import { type ApiKeyEntry, apiKeyFileSchema, makeApiKey } from '@grapevine/shared/identity/api-key.ts';
 import { systemRandom } from '@grapevine/shared/random.ts';
 import { type Command, InvalidArgumentError } from 'commander';
-import { CommandError } from '../command-error.ts';
 import type { Context } from '../context.ts';
-import { writePrivateFile } from '../private-file.ts';
+import { addApiKeyEntry } from '../key-files.ts';
 import { apiKeysFile } from '../supervisor/plan.ts';
 import { addDataDirOption, type DataDirOptions, dataDirOf } from '../target.ts';
 import { parseDuration } from '../terminal/duration.ts';
@@ -44,29 +41,14 @@ Examples:
     );
   addDataDirOption(command);
   command.action(async (options: ApiKeyOptions) => {
-    const path = apiKeysFile(dataDirOf(context, options));
-    const keys = await readEntries(path);
     const { key, id, sha256 } = makeApiKey(systemRandom);
     const { subject, scope, ttl, rate } = options;
     const expires = ttl === undefined ? undefined : new Date(systemClock.wallMs() + ttl * 1_000).toISOString();
     const entry: ApiKeyEntry = { id, sha256, subject, scopes: [...scope], rate, expires };
-    await writePrivateFile(path, `${JSON.stringify({ keys: [...keys, entry] }, undefined, 2)}\n`);
+    await addApiKeyEntry(apiKeysFile(dataDirOf(context, options)), entry);
     const output = options.json === true ? JSON.stringify({ key, id, expires: expires ?? null }) : key;
     context.stdout.write(`${output}\n`);
   });
-}
-
-async function readEntries(path: string): Promise<readonly ApiKeyEntry[]> {
-  try {
-    return apiKeyFileSchema.parse(JSON.parse(decodeText(await readFile(path)))).keys;
-  } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
-    throw new CommandError(
-      `cannot add an API key to ${path} (${reason}); \`grapevine up\` creates this file, --data-dir selects its folder.`,
-      1,
-      { cause: error },
-    );
-  }
 }
 
 function parseRate(text: string): ApiKeyEntry['rate'] {

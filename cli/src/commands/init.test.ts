@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
-import { appendFile, readdir, readFile, rm, stat } from 'node:fs/promises';
+import { appendFile, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { checkConfig, loadConfig } from '@grapevine/shared/config/load.ts';
 import type { Config } from '@grapevine/shared/config/schema.ts';
@@ -152,4 +152,36 @@ test('explains wrong hosts and incomplete deployments', async () => {
   const { code, stderr } = await runCommand(['init', '--out', '/dev/null/x', '--nodes', 'a.test']);
   assert.equal(code, 1);
   assert.match(stderr, /^grapevine: cannot write the deployment: ENOTDIR[^\n]*\n$/);
+});
+
+test('the deployment ignores itself in git', async () => {
+  await using folder = await temporaryFolder();
+  await init(folder.path, '--nodes', 'a.test');
+  assert.match(await readFile(`${folder.path}/.gitignore`, 'utf8'), /^\*$/m);
+});
+
+test('invalid lists of keys do not reach the gateways', async () => {
+  await using folder = await temporaryFolder();
+  await init(folder.path, '--nodes', 'a.test');
+  for (const name of ['api-keys.json', 'revoked.json', 'jwks.json']) {
+    const valid = await readFile(`${folder.path}/secrets/${name}`, 'utf8');
+    await writeFile(`${folder.path}/secrets/${name}`, '{"keys": 1}');
+    const { code, stderr } = await runCommand(['init', '--out', folder.path]);
+    assert.deepEqual([code, await readFile(`${folder.path}/a.test/${name}`, 'utf8')], [1, valid]);
+    assert.ok(stderr.includes(`cannot use ${folder.path}/secrets/${name}`), stderr);
+    await writeFile(`${folder.path}/secrets/${name}`, valid);
+  }
+});
+
+test('reads files as the services do: in UTF-16, and with numbers in quotes', async () => {
+  await using folder = await temporaryFolder();
+  await init(folder.path, '--nodes', 'a.test');
+  for (const path of [`${folder.path}/a.test/grapevine.yaml`, `${folder.path}/secrets/api-keys.json`]) {
+    const text = (await readFile(path, 'utf8')).replace('port: 8443', 'port: "9443"');
+    await writeFile(path, `\ufeff${text}`, 'utf16le');
+  }
+  await init(folder.path, '--nodes', 'b.test');
+  const { gateway, node } = configOf(folder.path, 'a.test');
+  assert.deepEqual([gateway.port, node.seeds.length], [9443, 2]);
+  assert.deepEqual(JSON.parse(await readFile(`${folder.path}/a.test/api-keys.json`, 'utf8')), { keys: [] });
 });

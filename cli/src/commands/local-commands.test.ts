@@ -218,3 +218,23 @@ test('the help of every command has examples', async () => {
     if (name !== 'config') assert.match(help.stdout, /Examples?:\n {2}grapevine/, name);
   }
 });
+
+test('api-key and token refuse what the gateway could not read, and change no file', async () => {
+  await using folder = await temporaryFolder();
+  await makeMissingSecrets(`${folder.path}/secrets`, systemRandom);
+  const path = `${folder.path}/secrets/api-keys.json`;
+  const scopesOf = (length) => Array.from({ length }, (_, i) => `messages:read:customers/${i}/*`);
+  const run = (command, scopes) => runCommand([command, '--data-dir', folder.path, '--scope', scopes.join(' ')]);
+  for (const command of ['api-key', 'token']) {
+    const { code, stdout, stderr } = await run(command, scopesOf(300));
+    assert.deepEqual([code, stdout], [64, '']);
+    assert.match(stderr, /--scope has 8889 characters; expected at most 8000/);
+  }
+  // Without indentation the file fits into the gateway's limit; as the command writes it, it does not.
+  const entry = { id: '0'.repeat(16), sha256: '0'.repeat(64), subject: 'ada', scopes: scopesOf(250) };
+  const nearlyFull = JSON.stringify({ keys: Array(120).fill(entry) });
+  await writeFile(path, nearlyFull);
+  const { code, stdout, stderr } = await run('api-key', scopesOf(1));
+  assert.deepEqual([code, stdout, await readFile(path, 'utf8')], [1, '', nearlyFull]);
+  assert.match(stderr, /the gateway reads at most 1048576 bytes/);
+});

@@ -1,6 +1,8 @@
 import { isIP } from 'node:net';
-import { type Config, configSchema } from '@grapevine/shared/config/schema.ts';
-import { Document, isSeq, parseDocument } from 'yaml';
+import { loadConfig } from '@grapevine/shared/config/load.ts';
+import type { Config } from '@grapevine/shared/config/schema.ts';
+import { parseYaml } from '@grapevine/shared/parse-yaml.ts';
+import { Document, isSeq } from 'yaml';
 
 /** What a host runs. A host can have several roles. */
 export const roles = ['node', 'bff', 'gateway'] as const;
@@ -48,7 +50,7 @@ export class HostConfig {
   constructor(host: string, text?: string) {
     this.host = host;
     this.#text = text;
-    this.#document = text === undefined ? new Document({}) : parseDocument(text);
+    this.#document = text === undefined ? new Document({}) : parseYaml(text).document;
     if (text === undefined) this.#document.commentBefore = introduction;
   }
 
@@ -56,8 +58,13 @@ export class HostConfig {
     return this.#text ?? this.#document.toString({ lineWidth: 0 });
   }
 
+  get isChanged(): boolean {
+    return this.#text === undefined;
+  }
+
+  /** Throws `CONFIG_INVALID`. */
   get config(): Config {
-    return configSchema.parse(this.#document.toJS());
+    return loadConfig({ file: `${this.host}/grapevine.yaml`, text: this.text, environment: {} });
   }
 
   get roles(): readonly Role[] {

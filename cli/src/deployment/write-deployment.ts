@@ -1,11 +1,15 @@
+import { existsSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import type { Clock } from '@grapevine/shared/clock.ts';
 import { loadConfig } from '@grapevine/shared/config/load.ts';
 import type { Config } from '@grapevine/shared/config/schema.ts';
+import { decodeText } from '@grapevine/shared/decode-text.ts';
+import { ignoreInGit } from '@grapevine/shared/ignore-in-git.ts';
 import { makeFolder } from '@grapevine/shared/make-folder.ts';
 import type { Random } from '@grapevine/shared/random.ts';
 import { CommandError } from '../command-error.ts';
+import { readKeyFile } from '../key-files.ts';
 import { writePrivateFile } from '../private-file.ts';
 import { readIfExists } from '../read-if-exists.ts';
 import { makeMissingSecrets } from '../supervisor/secrets.ts';
@@ -55,7 +59,7 @@ export interface DeploymentReport {
 /**
  * Writes one folder for each host, with its configuration and secrets, and the folder `secrets` with those of the whole
  * deployment. Keys that exist are kept. Hosts that have a folder belong to the deployment: deleting one and writing the
- * deployment again removes the host from the configurations of the others.
+ * deployment again removes the host from the configurations of the others. Writes nothing to a host's folder unless all files are valid.
  */
 export async function writeDeployment(options: DeploymentOptions): Promise<DeploymentReport> {
   const { folder, clock, random } = options;
@@ -64,21 +68,29 @@ export async function writeDeployment(options: DeploymentOptions): Promise<Deplo
   const addresses = addressesOf(configs);
   const voters = votersOf(configs);
   requireComplete(configs, addresses);
-  const secrets = `${folder}/secrets`;
-  await makeMissingSecrets(secrets, random);
-  const authority = await CertificateAuthority.open(secrets, clock);
-  const hosts: HostReport[] = [];
   for (const config of configs) {
     config.connect(addresses);
     config.setVoters(voters);
+  }
+  for (const { host, text } of configs) loadConfig({ file: `${folder}/${host}/${configFile}`, text, environment: {} });
+  makeFolder(folder);
+  ignoreInGit(folder, ['/secrets/', '/operator.env', ...configs.map(({ host }) => `/${host}/`)]);
+  const secrets = `${folder}/secrets`;
+  await makeMissingSecrets(secrets, random);
+  const authority = await CertificateAuthority.open(secrets, clock);
+  const texts = new Map<string, string>();
+  for (const name of new Set(Object.values(secretsOf).flat())) texts.set(name, await readKeyFile(`${secrets}/${name}`));
+  const hosts: HostReport[] = [];
+  for (const config of configs) {
     const dir = `${folder}/${config.host}`;
     makeFolder(dir);
     const written = (await authority.ensureCertificate(dir, config.host)) ? ['tls.pem', 'tls.key'] : [];
-    for (const name of new Set(config.roles.flatMap((role) => secretsOf[role]))) {
-      if (await writeIfChanged(`${dir}/${name}`, await readFile(`${secrets}/${name}`, 'utf8'))) written.push(name);
+    for (const [name, text] of texts) {
+      const isNeeded = config.roles.some((role) => secretsOf[role].includes(name));
+      if (isNeeded && (await writeIfChanged(`${dir}/${name}`, text))) written.push(name);
     }
     // Written last: a folder without this file is not a host yet, and the next run completes it.
-    if (await writeIfChanged(`${dir}/${configFile}`, config.text)) written.push(configFile);
+    if (config.isChanged && (await writeIfChanged(`${dir}/${configFile}`, config.text))) written.push(configFile);
     hosts.push({ host: config.host, roles: config.roles, written });
   }
   const gateway = configs.find(({ roles }) => roles.includes('gateway'));
@@ -90,10 +102,9 @@ async function readConfigs(folder: string): Promise<HostConfig[]> {
   const configs: HostConfig[] = [];
   for (const host of await foldersIn(folder)) {
     const file = `${folder}/${host}/${configFile}`;
-    const text = await readIfExists(file);
-    if (text === undefined) continue;
+    if (!existsSync(file)) continue;
     loadConfig({ file, environment: {} });
-    configs.push(new HostConfig(host, text));
+    configs.push(new HostConfig(host, decodeText(await readFile(file))));
   }
   return configs;
 }

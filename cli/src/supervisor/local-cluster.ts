@@ -5,6 +5,7 @@ import type { Config } from '@grapevine/shared/config/schema.ts';
 import { directFetch } from '@grapevine/shared/http/direct-fetch.ts';
 import { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
 import { type GrantedScope, scopes } from '@grapevine/shared/identity/scopes.ts';
+import { ignoreInGit } from '@grapevine/shared/ignore-in-git.ts';
 import { createLogger } from '@grapevine/shared/logging.ts';
 import { makeFolder } from '@grapevine/shared/make-folder.ts';
 import { systemRandom } from '@grapevine/shared/random.ts';
@@ -95,6 +96,7 @@ export async function runLocalCluster(
 function makeDataDir(dataDir: string): void {
   try {
     makeFolder(dataDir);
+    ignoreInGit(dataDir, ['/secrets/', '/cluster.json']);
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     throw new CommandError(

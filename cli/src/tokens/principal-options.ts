@@ -1,5 +1,7 @@
-import { type GrantedScope, isGrantedScope, scopes } from '@grapevine/shared/identity/scopes.ts';
+import { type GrantedScope, isGrantedScope, maxScopesLength, scopes } from '@grapevine/shared/identity/scopes.ts';
 import { type Command, InvalidArgumentError, Option } from 'commander';
+import { CommandError } from '../command-error.ts';
+import { exitCodes } from '../exit-codes.ts';
 
 /** The principal of a credential, and what it allows. */
 export interface PrincipalOptions {
@@ -23,6 +25,12 @@ export function addPrincipalOptions(command: Command): Command {
 function parseScopeList(text: string): GrantedScope[] {
   const names = text.split(/[\s,]+/).filter((name) => name !== '');
   if (names.length === 0) throw new InvalidArgumentError(`Expected at least one of ${scopes.join(', ')}.`);
+  const { length } = names.join(' ');
+  if (length > maxScopesLength) {
+    // Commander would repeat the whole list in its message.
+    const message = `--scope has ${length} characters; expected at most ${maxScopesLength}. Use patterns that cover several topics.`;
+    throw new CommandError(message, exitCodes.usage);
+  }
   return names.map((name) => {
     if (isGrantedScope(name)) return name;
     throw new InvalidArgumentError(

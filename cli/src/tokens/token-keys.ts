@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { toBase64Url } from '@grapevine/shared/contracts/base64url.ts';
 import { decodeText } from '@grapevine/shared/decode-text.ts';
+import { parseInput } from '@grapevine/shared/http/parse.ts';
 import type { Random } from '@grapevine/shared/random.ts';
 import { calculateJwkThumbprint, exportJWK, generateKeyPair, type JWK } from 'jose';
 import { z } from 'zod';
@@ -38,8 +39,8 @@ export async function makeTokenKeys(dir: string, random: Random): Promise<void> 
 
 /** Returns the key in `dir` that signs tokens with `algorithm`. */
 export async function readTokenKey(dir: string, algorithm: TokenAlgorithm): Promise<TokenKey> {
-  if (algorithm === 'EdDSA') return tokenKeyOf(keySchema.parse(await readJson(`${dir}/token-key.json`)));
-  const { keys } = keySetSchema.parse(await readJson(`${dir}/jwks.json`));
+  if (algorithm === 'EdDSA') return tokenKeyOf(await readJson(keySchema, `${dir}/token-key.json`));
+  const { keys } = await readJson(keySetSchema, `${dir}/jwks.json`);
   const key = keys.find(({ alg }) => alg === 'HS256');
   if (key === undefined) throw new CommandError(`${dir}/jwks.json has no HS256 key; use --alg EdDSA.`);
   return tokenKeyOf(key);
@@ -54,9 +55,9 @@ async function withKeyId(key: JWK, alg: TokenAlgorithm): Promise<JWK> {
   return { ...key, alg, use: 'sig', kid: await calculateJwkThumbprint(key) };
 }
 
-async function readJson(path: string): Promise<unknown> {
+async function readJson<T>(schema: z.ZodType<T>, path: string): Promise<T> {
   try {
-    return JSON.parse(decodeText(await readFile(path)));
+    return parseInput(schema, JSON.parse(decodeText(await readFile(path))), 'content');
   } catch (error) {
     const reason = error instanceof Error ? error.message : String(error);
     throw new CommandError(
