@@ -96,3 +96,11 @@ test('BFFs of the previous release get a code that they know', async () => {
   const { status, body } = await node.post('/v1/messages', request);
   assert.deepEqual([status, body.code, body.message], [400, 'INVALID_ARGUMENT', 0]);
 });
+
+test('warns of unknown keywords, also if the schema is the current one', async () => {
+  await using node = await startWith({});
+  for (let i = 0; i < 2; i++) {
+    const { body } = await node.post('/v1/schemas', { pattern: 'a', schema: { requird: ['b'] } });
+    assert.deepEqual(body.warnings, ['/requird: the keyword "requird" is unknown and checks nothing.']);
+  }
+});

@@ -147,3 +147,17 @@ test('no value is accepted by the current schema and rejected by a compatible on
   );
   assert.ok(compatible > 100, `only ${compatible} pairs were compatible`);
 });
+
+test('a comparison ends although each definition applies the next one twice', () => {
+  const doubled = (keyword, last) => {
+    const twice = (i) => ({ [keyword]: [1, 2].map(() => ({ $ref: `#/$defs/d${i + 1}` })) });
+    const $defs = Object.fromEntries(Array.from({ length: 40 }, (_, i) => [`d${i}`, twice(i)]));
+    return { $ref: '#/$defs/d0', $defs: { ...$defs, d40: last } };
+  };
+  const current = doubled('allOf', { type: 'integer' });
+  assert.equal(incompatibility(current, { type: 'number' }), undefined);
+  assert.equal(
+    incompatibility(current, doubled('anyOf', { type: 'string' }))?.reason,
+    'has too many alternatives to compare',
+  );
+});

@@ -1,5 +1,7 @@
 import { canonical } from './canonical.ts';
-import { compileSchema, type Validator } from './compile-schema.ts';
+import type { Compiler } from './check.ts';
+import { DocumentCompiler } from './compile-schema.ts';
+import { Effort } from './effort.ts';
 import { areEqualSchemas } from './equal-schemas.ts';
 import {
   boundOf,
@@ -8,19 +10,20 @@ import {
   groupsIn,
   isWithin,
   leastOf,
-  matchesName,
   mostOf,
   schemasAt,
   schemasAtIndex,
   typesIn,
   valuesIn,
 } from './facts.ts';
+import { below } from './json-pointer.ts';
+import { isMultipleOf } from './multiple-of.ts';
 import type { Keyword, Schema, SchemaDocument, SchemaObject } from './schema.ts';
 
-/** Comparisons of two subschemas. Alternatives within alternatives can take exponentially many. */
-const maxComparisons = 20_000;
-/** Subschemas that are compiled to check listed values. Each takes a millisecond or more. */
-const maxValidators = 100;
+/** Steps of one comparison. Alternatives within alternatives can take exponentially many. */
+const maxSteps = 5_000_000;
+/** Steps for comparing two subschemas, without the work that grows with their size. */
+const stepsPerPair = 100;
 
 /** A value that a new schema may reject. */
 export interface Incompatibility {
@@ -71,25 +74,29 @@ class Comparison {
   readonly #current: SchemaDocument;
   /** Pairs of a definition and facts that are being compared: recursive schemas meet them again further down in the value. */
   readonly #assumed = new Set<string>();
-  readonly #validators = new Map<string, Validator>();
-  #left = maxComparisons;
+  readonly #effort = new Effort();
+  readonly #inNext: Compiler;
+  readonly #inCurrent: Compiler;
 
   constructor(next: SchemaDocument, current: SchemaDocument) {
     this.#next = next;
     this.#current = current;
+    this.#inNext = new DocumentCompiler(next, this.#effort);
+    this.#inCurrent = new DocumentCompiler(current, this.#effort);
   }
 
   run(): Incompatibility | undefined {
-    return this.#compare({ $ref: 0 }, [{ $ref: 0 }], '');
+    const tooLong = { place: '', reason: 'has too many alternatives to compare' };
+    return this.#effort.within(maxSteps, () => this.#compare({ $ref: 0 }, [{ $ref: 0 }], ''), tooLong);
   }
 
   /** `current` are schemas that all accept the value at `place`. */
   #compare(next: Schema, current: readonly Schema[], place: string): Incompatibility | undefined {
-    if (--this.#left < 0) return { place, reason: 'has too many alternatives to compare' };
-    const facts = factsIn(current, this.#current);
+    this.#effort.spend(stepsPerPair);
+    const facts = factsIn(current, this.#inCurrent);
     if (next === true || facts === undefined) return undefined;
     if (next === false) return { place, reason: 'is no longer allowed' };
-    if (current.some((one) => areEqualSchemas(next, this.#next, one, this.#current))) return undefined;
+    if (current.some((one) => areEqualSchemas(next, this.#next, one, this.#current, this.#effort))) return undefined;
     const values = valuesIn(facts);
     if (values !== undefined) {
       const rejected = values.filter((value) => !this.#accepts(next, value));
@@ -144,7 +151,7 @@ class Comparison {
         return undefined;
       case 'properties':
         return first(Object.entries(next.properties ?? {}), ([name, schema]) =>
-          this.#compare(schema, schemasAt(facts, name), below(place, name)),
+          this.#compare(schema, schemasAt(facts, name, this.#inCurrent), below(place, name)),
         );
       case 'patternProperties':
         return first(Object.entries(next.patternProperties ?? {}), ([pattern, schema]) =>
@@ -160,7 +167,7 @@ class Comparison {
         return this.#compare(next.propertyNames ?? true, namesIn(facts), `${place}/*`);
       case 'prefixItems':
         return first(next.prefixItems?.entries(), ([index, schema]) =>
-          this.#compare(schema, schemasAtIndex(facts, index), below(place, String(index))),
+          this.#compare(schema, schemasAtIndex(facts, index), below(place, index)),
         );
       case 'items':
         return this.#compareItems(next, facts, place);
@@ -174,12 +181,12 @@ class Comparison {
       case 'unevaluatedItems':
         return unless(next[keyword] === true, place, `may have parts that ${keyword} rejects`);
       default:
-        return unless(isImplied(keyword, next, facts), place, explained(keyword, next));
+        return unless(isImplied(keyword, next, facts, this.#effort), place, explained(keyword, next));
     }
   }
 
   #compareDefinition(number: number, facts: Facts, place: string): Incompatibility | undefined {
-    const pair = `${number} ${canonical(facts)}`;
+    const pair = `${number} ${canonical(facts, this.#effort)}`;
     if (this.#assumed.has(pair)) return undefined;
     const known = this.#assumed.size;
     this.#assumed.add(pair);
@@ -202,14 +209,14 @@ class Comparison {
 
   /** Compares the properties whose names match `pattern`. */
   #comparePattern(pattern: string, next: Schema, facts: Facts, place: string): Incompatibility | undefined {
-    const known = namesOf(facts).filter((name) => matchesName(pattern, name));
+    const known = namesOf(facts).filter((name) => this.#inNext.matches(pattern, name));
     const others = facts.flatMap(({ patternProperties, additionalProperties = true }) => {
       if (patternProperties === undefined) return [additionalProperties];
       // Whether a name matches another pattern is unknown.
       return Object.hasOwn(patternProperties, pattern) ? [patternProperties[pattern] ?? true] : [];
     });
     return (
-      first(known, (name) => this.#compare(next, schemasAt(facts, name), below(place, name))) ??
+      first(known, (name) => this.#compare(next, schemasAt(facts, name, this.#inCurrent), below(place, name))) ??
       this.#compare(next, others, `${place}/*`)
     );
   }
@@ -223,13 +230,13 @@ class Comparison {
   ): Incompatibility | undefined {
     const patterns = Object.keys(patternProperties);
     const known = namesOf(facts).filter(
-      (name) => !Object.hasOwn(properties, name) && !patterns.some((pattern) => matchesName(pattern, name)),
+      (name) => !Object.hasOwn(properties, name) && !patterns.some((pattern) => this.#inNext.matches(pattern, name)),
     );
     const matching = facts.flatMap((fact) =>
       Object.entries(fact.patternProperties ?? {}).filter(([pattern]) => !patterns.includes(pattern)),
     );
     return (
-      first(known, (name) => this.#compare(schema, schemasAt(facts, name), below(place, name))) ??
+      first(known, (name) => this.#compare(schema, schemasAt(facts, name, this.#inCurrent), below(place, name))) ??
       first(matching, ([, one]) => this.#compare(schema, [one], `${place}/*`)) ??
       this.#compare(
         schema,
@@ -248,11 +255,7 @@ class Comparison {
     const indexes = Array.from({ length: longest + 1 - prefixItems.length }, (_, i) => prefixItems.length + i);
     const possible = indexes.filter((index) => index < mostOf(facts, 'maxItems'));
     return first(possible, (index) =>
-      this.#compare(
-        items,
-        schemasAtIndex(facts, index),
-        index === longest ? `${place}/*` : below(place, String(index)),
-      ),
+      this.#compare(items, schemasAtIndex(facts, index), index === longest ? `${place}/*` : below(place, index)),
     );
   }
 
@@ -266,8 +269,8 @@ class Comparison {
 
   /** Whether `next` certainly rejects all values for which the facts hold. */
   #areDisjoint(facts: Facts, next: Schema): boolean {
-    if (--this.#left < 0) return false;
-    const others = factsIn([next], this.#next);
+    this.#effort.spend(stepsPerPair + 4 * facts.length);
+    const others = factsIn([next], this.#inNext);
     if (others === undefined) return true;
     const values = valuesIn(facts);
     if (values !== undefined) return values.every((value) => !this.#accepts(next, value));
@@ -275,10 +278,12 @@ class Comparison {
     if (types.length === 0) return true;
     if (!types.every((type) => type === 'object')) return false;
     // A property that must exist, and can have no value.
-    const required = new Set([...facts, ...others].flatMap((fact) => fact.required ?? []));
+    const required = requiredIn([...facts, ...others], this.#effort);
     return [...required].some((name) => {
-      const here = factsIn(schemasAt(facts, name), this.#current);
-      return here === undefined || schemasAt(others, name).some((schema) => this.#areDisjoint(here, schema));
+      const here = factsIn(schemasAt(facts, name, this.#inCurrent), this.#inCurrent);
+      return (
+        here === undefined || schemasAt(others, name, this.#inNext).some((schema) => this.#areDisjoint(here, schema))
+      );
     });
   }
 
@@ -286,24 +291,17 @@ class Comparison {
   #hasSame(keywords: readonly Keyword[], next: SchemaObject, facts: Facts): boolean {
     const part = (schema: SchemaObject): SchemaObject =>
       Object.fromEntries(keywords.filter((one) => schema[one] !== undefined).map((one) => [one, schema[one]]));
-    return facts.some((fact) => areEqualSchemas(part(next), this.#next, part(fact), this.#current));
+    return facts.some((fact) => areEqualSchemas(part(next), this.#next, part(fact), this.#current, this.#effort));
   }
 
   #accepts(schema: Schema, value: unknown): boolean {
-    const key = canonical(schema);
-    let validator = this.#validators.get(key);
-    if (validator === undefined) {
-      if (this.#validators.size >= maxValidators) return false;
-      const { definitions } = this.#next;
-      validator = compileSchema({ definitions: [...definitions, schema] }, definitions.length);
-      this.#validators.set(key, validator);
-    }
-    return validator(value) === undefined;
+    this.#effort.spend(1);
+    return this.#inNext.checkOf(schema)(value) === undefined;
   }
 }
 
 /** Whether the facts show that every value matches a keyword that contains no schemas. */
-function isImplied(keyword: Keyword, next: SchemaObject, facts: Facts): boolean {
+function isImplied(keyword: Keyword, next: SchemaObject, facts: Facts, effort: Effort): boolean {
   const number = Number(next[keyword]);
   switch (keyword) {
     case 'type':
@@ -319,18 +317,12 @@ function isImplied(keyword: Keyword, next: SchemaObject, facts: Facts): boolean 
     case 'exclusiveMaximum':
       return isWithin(boundOf(facts, -1), { value: number, isPossible: false }, -1);
     case 'multipleOf':
-      // Fractions cannot be divided exactly.
-      return facts.some(({ multipleOf = 0.5 }) => {
-        return (
-          multipleOf === number ||
-          (Number.isInteger(multipleOf) && Number.isInteger(number) && multipleOf % number === 0)
-        );
-      });
+      return facts.some(({ multipleOf }) => multipleOf !== undefined && isMultipleOf(multipleOf, number, effort));
     case 'minLength':
     case 'minItems':
       return leastOf(facts, keyword) >= number;
     case 'minProperties':
-      return Math.max(leastOf(facts, keyword), requiredIn(facts).size) >= number;
+      return Math.max(leastOf(facts, keyword), requiredIn(facts, effort).size) >= number;
     case 'maxLength':
     case 'maxItems':
     case 'maxProperties':
@@ -338,10 +330,10 @@ function isImplied(keyword: Keyword, next: SchemaObject, facts: Facts): boolean 
     case 'uniqueItems':
       return next.uniqueItems === false || facts.some(({ uniqueItems }) => uniqueItems === true);
     case 'required':
-      return next.required?.every((name) => requiredIn(facts).has(name)) === true;
+      return new Set(next.required).isSubsetOf(requiredIn(facts, effort));
     case 'dependentRequired':
       return Object.entries(next.dependentRequired ?? {}).every(([name, needed]) => {
-        const known = new Set([...requiredIn(facts), ...facts.flatMap((fact) => dependentOn(name, fact))]);
+        const known = new Set([...requiredIn(facts, effort), ...facts.flatMap((fact) => dependentOn(name, fact))]);
         return needed.every((one) => known.has(one));
       });
     default:
@@ -355,8 +347,10 @@ function explained(keyword: Keyword, next: SchemaObject): string {
   return `may not match ${JSON.stringify({ [keyword]: value }).slice(1, -1)}`;
 }
 
-function requiredIn(facts: Facts): ReadonlySet<string> {
-  return new Set(facts.flatMap(({ required }) => required ?? []));
+function requiredIn(facts: Facts, effort: Effort): ReadonlySet<string> {
+  const names = facts.flatMap(({ required }) => required ?? []);
+  effort.spend(facts.length + 4 * names.length);
+  return new Set(names);
 }
 
 function dependentOn(name: string, { dependentRequired = {} }: SchemaObject): readonly string[] {
@@ -376,10 +370,6 @@ function namesIn(facts: Facts): readonly Schema[] {
     ...(closed === undefined ? [] : [{ enum: Object.keys(closed.properties ?? {}) }]),
     ...facts.flatMap(({ propertyNames }) => propertyNames ?? []),
   ];
-}
-
-function below(place: string, name: string): string {
-  return `${place}/${name.replaceAll('~', '~0').replaceAll('/', '~1')}`;
 }
 
 function unless(isCertain: boolean | undefined, place: string, reason: string): Incompatibility | undefined {

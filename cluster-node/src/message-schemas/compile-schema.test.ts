@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { compile } from './compiler.ts';
+import { z } from 'zod';
+import { compile, warningsOf } from './compiler.ts';
 
 /** Returns the pointer and reason for each value; undefined for those that match. */
 function checked(schema, ...values) {
@@ -105,19 +106,19 @@ test('schemas can refer to themselves for parts of a value', () => {
 test('names the place of a mistake in a schema', () => {
   const twice = { allOf: [{ $ref: '#/$defs/a' }], $defs: { a: { not: { $ref: '#' } } } };
   const mistakes = {
-    '/requird: this keyword is not supported.': { requird: ['a'] },
+    '/$dynamicRef: this keyword is not supported; use $ref.': { $dynamicRef: '#a' },
+    '/$ref: several different schemas are called A.': {
+      $ref: 'A',
+      $defs: { a: { $id: 'A' }, b: { $id: 'A', type: 'null' } },
+    },
     '/properties/a/type: expected one of null, boolean, object, array, number, integer, string, or a list of them; found "text".':
       {
         properties: { a: { type: 'text' } },
       },
-    '/properties/a/nullable: this keyword is not supported; write "type": ["string", "null"] instead.': {
-      properties: { a: { nullable: true } },
-    },
     'the schema: this schema refers to itself without end.': twice,
     '/$ref: there is nothing at #/$defs/b.': { $ref: '#/$defs/b' },
     'the schema: expected at most 1000 subschemas.': { allOf: Array.from({ length: 1_000 }, () => true) },
     '/anyOf: expected a list of schemas.': { anyOf: [] },
-    '/properties: a property cannot be called __proto__.': JSON.parse('{"properties": {"__proto__": true}}'),
   };
   for (const [message, schema] of Object.entries(mistakes)) {
     assert.throws(() => compile(schema), { code: 'SCHEMA_INVALID', message });
@@ -134,7 +135,16 @@ test('other documents are refused and not fetched', () => {
 test('no pattern takes more than linear time', () => {
   const text = `${'a'.repeat(50_000)}!`;
   assert.deepEqual(checked({ pattern: '^(a+)+$' }, text), [' must match pattern "^(a+)+$"']);
-  for (const pattern of ['(?=a)b', '(a)\\1', '(a', `${'(a{30}){30}'.repeat(3)}`, 'a'.repeat(2_000)]) {
+  for (const pattern of [
+    '(a)\\1',
+    '(?<a>.)\\k<a>',
+    '(a',
+    '(?=a',
+    '*a',
+    `(${'a'.repeat(300)}){1000}`,
+    `(?i)${'[Ā-𞤀]'.repeat(99)}`,
+    'a'.repeat(2_001),
+  ]) {
     assert.throws(() => compile({ properties: { a: { pattern } } }), { code: 'SCHEMA_INVALID', message: /^\/prop/ });
   }
 });
@@ -158,4 +168,141 @@ test('a value with very many levels does not match', () => {
   assert.deepEqual(checked({ items: { $ref: '#' }, uniqueItems: true }, deep), [
     ' must have at most 100 levels of arrays and objects',
   ]);
+});
+
+/** Asserts which values a schema accepts and rejects. */
+function assertVerdicts(schema, accepted, rejected) {
+  const validate = compile(schema);
+  const matching = [...accepted, ...rejected].filter((value) => validate(value) === undefined);
+  assert.deepEqual(matching, accepted, JSON.stringify(schema));
+}
+
+test('multiples are those of decimal numbers', () => {
+  assertVerdicts(
+    { multipleOf: 0.01 },
+    [19.99, 0.07, -4.35, 0, 10, 1e308],
+    [1.001, 0.1 + 0.2, 1e-9, Number.POSITIVE_INFINITY],
+  );
+  assertVerdicts({ multipleOf: 3 }, [9, 3e21], [10, 4.5, 1e21]);
+});
+
+test('only schemas that match evaluate properties and items', () => {
+  const pickup = {
+    if: { properties: { pickup: { const: true } }, required: ['pickup'] },
+    else: { properties: { street: true } },
+  };
+  assertVerdicts(
+    { ...pickup, unevaluatedProperties: false },
+    [{ pickup: true }, { street: 'x' }],
+    [
+      { pickup: 5, street: 'x' },
+      { pickup: true, street: 'x' },
+    ],
+  );
+  assertVerdicts({ contains: { type: 'string' }, unevaluatedItems: { const: 1 } }, [['a', 1, 'b']], [['a', 5]]);
+  const either = [{ properties: { a: { const: 1 } } }, { properties: { b: { const: 1 } } }];
+  assertVerdicts({ anyOf: either, unevaluatedProperties: false }, [{ a: 1, b: 1 }], [{ a: 1, b: 2 }]);
+  assertVerdicts({ not: { not: either[0] }, unevaluatedProperties: false }, [{}], [{ a: 1 }]);
+  // A subschema does not see what its neighbours evaluated.
+  assertVerdicts(
+    { allOf: [either[0], { unevaluatedProperties: false }], unevaluatedProperties: true },
+    [{}],
+    [{ a: 1 }],
+  );
+});
+
+test('a property can be called __proto__', () => {
+  const [schema, good, bad] = JSON.parse(
+    '[{"properties": {"__proto__": {"const": 1}}}, {"__proto__": 1}, {"__proto__": 2}]',
+  );
+  assertVerdicts(schema, [good, {}], [bad]);
+});
+
+test('formats follow their RFCs', () => {
+  const formats = {
+    'date-time': [
+      ['2024-02-29t23:59:60.5z', '2024-12-31T15:59:60-08:00'],
+      ['2023-02-29T00:00:00Z', '2024-01-01 00:00:00Z', '2024-01-01T00:00:00+0100'],
+    ],
+    date: [['0001-01-31'], ['2024-04-31', '2024-13-01', '2024-1-01']],
+    time: [['00:29:60+00:30'], ['12:00:00', '12:00:60Z', '24:59:60+01:00', '12:00:00+01']],
+    duration: [
+      ['P1Y2M3DT4H5M6S', 'PT36H', 'P2W'],
+      ['P', 'P1YT', 'P1Y2W', 'P1Y2D', 'PT1.5S'],
+    ],
+    email: [
+      ['a.b@localhost', '"a @b"@x.org', 'a@[IPv6:::1]', 'a@[10.0.0.1]'],
+      ['.a@x.org', 'a..b@x.org', 'a@x=y.org', '@x.org', 'x.org'],
+    ],
+    hostname: [
+      ['1.example', 'xn--bcher-kva.example'],
+      ['', 'a.', '-a', 'a_b', 'a'.repeat(64), 'xn--x'],
+    ],
+    ipv4: [['10.0.0.1'], ['010.0.0.1', '1.2.3']],
+    ipv6: [['::ffff:10.0.0.1'], ['fe80::1%eth0', '1::2::3']],
+    uri: [
+      ['https://a:b@[::1]:80/%20?q=/#f', 'urn:a:b'],
+      ['/a', 'http://a/ü', 'http://a/%2', 'http://a:b/', 'http://a/<', 'a:#b#c', 'http://[x]'],
+    ],
+    'uri-reference': [
+      ['', '../a:b', '//a'],
+      ['1a:b', '\\a'],
+    ],
+    uuid: [['2EB8AA08-aa98-11ea-b4aa-73b441d16380'], ['urn:uuid:2eb8aa08-aa98-11ea-b4aa-73b441d16380']],
+    'json-pointer': [
+      ['', '/a~1b/'],
+      ['a', '/~2'],
+    ],
+    byte: [
+      ['', 'aGk='],
+      ['aGk', '!!!\n', 'a==='],
+    ],
+    int32: [
+      [-(2 ** 31), 'x'],
+      [2 ** 31, 0.5],
+    ],
+    int64: [[2 ** 60], [1e19]],
+  };
+  for (const [format, [accepted, rejected]] of Object.entries(formats)) assertVerdicts({ format }, accepted, rejected);
+});
+
+test('unknown keywords and formats check nothing, and each name causes one warning', () => {
+  const schema = {
+    requird: ['a'],
+    'x-own': 1,
+    properties: { a: { format: 'cuid', nullable: true }, b: { format: 'cuid' } },
+  };
+  assertVerdicts(schema, [{}, { a: '?' }], []);
+  assert.deepEqual(warningsOf(schema), [
+    '/requird: the keyword "requird" is unknown and checks nothing.',
+    '/properties/a/format: the format "cuid" is unknown and checks nothing.',
+    '/properties/a/nullable: the keyword "nullable" is unknown and checks nothing; write "type": ["string", "null"] instead.',
+  ]);
+});
+
+test('$ref finds schemas by $id and by anchors', () => {
+  assertVerdicts({ $id: 'Part', type: 'array', items: { $ref: 'Part' } }, [[[]]], [[1]]);
+  const name = { $id: 'Name', type: 'string' };
+  assertVerdicts({ prefixItems: [name, { ...name }, { $ref: 'Name' }] }, [['a', 'b', 'c']], [['a', 'b', 1]]);
+  const inner = { $id: 'b/inner', $ref: '#n', $defs: { n: { $anchor: 'n', type: 'null' } } };
+  const $defs = { inner, n: { $id: '#n', type: 'number' } };
+  const outer = { $id: 'https://example.com/a', $defs, prefixItems: [{ $ref: '#n' }, { $ref: '/b/inner' }] };
+  assertVerdicts(outer, [[1, null]], [[null], [1, 1]]);
+});
+
+test('accepts the schemas that zod writes, also for messages of the largest size', () => {
+  const examples = [
+    [z.string().regex(/^[\w .-]{1,255}$/), 'a'.repeat(40), 'a/b'],
+    [z.email(), 'ada@example.org', 'a..b@example.org'],
+    [z.hostname(), 'www.example.org', 'a b'],
+    [z.iso.duration(), 'P1DT2H', 'P1W2D'],
+    [z.emoji(), '🍇🇩🇪', 'a'],
+    [z.string().startsWith('ord_'), 'ord_1', 'x'],
+    [z.tuple([]), [], [1]],
+  ];
+  for (const [type, good, bad] of examples) {
+    const validate = compile(z.toJSONSchema(z.array(type)));
+    const largest = Array(Math.floor((256 * 1024) / (JSON.stringify(good).length + 1))).fill(good);
+    assert.deepEqual([validate(largest), validate([good, bad])?.pointer], [undefined, '/1'], String(good));
+  }
 });

@@ -1,4 +1,4 @@
-/** Everything about schemas that needs the validator's libraries. */
+/** Everything about schemas that needs the validator. */
 import type { JsonSchema } from '@grapevine/shared/contracts/message-schema.ts';
 import { canonical } from './canonical.ts';
 import { type Incompatibility, incompatibilityOf } from './compatibility.ts';
@@ -8,6 +8,11 @@ import { readSchema } from './read-schema.ts';
 /** Returns a validator. Throws `SCHEMA_INVALID`. */
 export function compile(schema: unknown): Validator {
   return compileSchema(readSchema(schema));
+}
+
+/** Returns the parts of a schema that check nothing because they are unknown. Throws `SCHEMA_INVALID`. */
+export function warningsOf(schema: JsonSchema): readonly string[] {
+  return readSchema(schema).warnings;
 }
 
 /** Returns a value that `next` may reject although `current` accepts it; undefined if there is certainly none. */

@@ -1,22 +1,31 @@
+/** Thrown by work that takes too many steps. */
+class TooMuchEffort extends Error {}
+
 /**
- * Steps that the check of one message can take. Ordinary messages take a step for each value. One step takes 5 to 300 ns, so the longest check
- * takes a fraction of a second. Counting steps instead of time gives every node the same result.
+ * Counts the steps of one check or comparison at a time: some schemas need exponentially many for a small message. A step takes about as long
+ * as applying one keyword to one value. Counting steps instead of time gives every node the same result.
  */
-const maxSteps = 1_000_000;
-
-/** Thrown by a check that takes too many steps. */
-export class TooMuchEffort extends Error {}
-
-/** Counts the steps of one check at a time: some schemas need exponentially many for a small message. */
 export class Effort {
   #left = 0;
 
-  begin(): void {
-    this.#left = maxSteps;
+  /** Returns the result of `work`; `otherwise` if it takes more than `steps`, or more levels than the stack has. */
+  within<Result>(steps: number, work: () => Result, otherwise: Result): Result {
+    this.#left = steps;
+    try {
+      return work();
+    } catch (error) {
+      if (error instanceof TooMuchEffort || error instanceof RangeError) return otherwise;
+      throw error;
+    }
   }
 
   spend(steps: number): void {
     this.#left -= steps;
-    if (this.#left < 0) throw new TooMuchEffort(`expected at most ${maxSteps} steps`);
+    if (this.#left < 0) throw new TooMuchEffort();
+  }
+
+  /** Counts one pass over a text. */
+  read(text: string): void {
+    this.spend(1 + text.length / 4);
   }
 }

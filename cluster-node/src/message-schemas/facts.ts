@@ -1,6 +1,6 @@
 /** What a schema says about the values that it accepts. */
-import { linearPattern } from './linear-pattern.ts';
-import type { Schema, SchemaDocument, SchemaObject } from './schema.ts';
+import type { Compiler } from './check.ts';
+import type { Schema, SchemaObject } from './schema.ts';
 
 /** Schemas that all accept the same values, without `$ref` and `allOf`. */
 export type Facts = readonly SchemaObject[];
@@ -8,15 +8,19 @@ export type Facts = readonly SchemaObject[];
 const allTypes: readonly string[] = ['null', 'boolean', 'object', 'array', 'number', 'string'];
 
 /** Returns the facts about values that all of `schemas` accept; undefined if there are no such values. */
-export function factsIn(schemas: readonly Schema[], document: SchemaDocument): Facts | undefined {
+export function factsIn(schemas: readonly Schema[], compiler: Compiler): Facts | undefined {
   const facts: SchemaObject[] = [];
   const waiting = [...schemas];
+  // Definitions that each name the next one twice would otherwise be visited exponentially often.
+  const visited = new Set<Schema>();
   for (let schema = waiting.pop(); schema !== undefined; schema = waiting.pop()) {
     if (schema === false) return undefined;
-    if (schema === true) continue;
+    if (schema === true || visited.has(schema)) continue;
+    visited.add(schema);
+    compiler.effort.spend(8);
     const { $ref, allOf = [], ...rest } = schema;
     waiting.push(...allOf);
-    if ($ref !== undefined) waiting.push(document.definitions[$ref] ?? true);
+    if ($ref !== undefined) waiting.push(compiler.definition($ref));
     if (Object.keys(rest).length > 0) facts.push(rest);
   }
   return facts;
@@ -65,9 +69,10 @@ export function groupsIn(facts: Facts): readonly (readonly Schema[])[] | undefin
 }
 
 /** The schemas that the property `name` must match. */
-export function schemasAt(facts: Facts, name: string): readonly Schema[] {
+export function schemasAt(facts: Facts, name: string, compiler: Compiler): readonly Schema[] {
+  compiler.effort.spend(4 * facts.length);
   return facts.flatMap(({ properties = {}, patternProperties = {}, additionalProperties = true }) => {
-    const patterns = Object.keys(patternProperties).filter((pattern) => matchesName(pattern, name));
+    const patterns = Object.keys(patternProperties).filter((pattern) => compiler.matches(pattern, name));
     const found = patterns.map((pattern) => patternProperties[pattern] ?? true);
     if (Object.hasOwn(properties, name)) found.push(properties[name] ?? true);
     return found.length === 0 ? [additionalProperties] : found;
@@ -77,11 +82,6 @@ export function schemasAt(facts: Facts, name: string): readonly Schema[] {
 /** The schemas that the item at `index` must match. */
 export function schemasAtIndex(facts: Facts, index: number): readonly Schema[] {
   return facts.map(({ prefixItems = [], items = true }) => prefixItems[index] ?? items);
-}
-
-export function matchesName(pattern: string, name: string): boolean {
-  const compiled = linearPattern(pattern);
-  return 'test' in compiled && compiled.test(name);
 }
 
 type Limit = 'minLength' | 'minItems' | 'minProperties' | 'maxLength' | 'maxItems' | 'maxProperties';

@@ -7,14 +7,15 @@ import type { PublishOutcome } from '../node-service.ts';
 import type { WriteConcern } from '../publisher.ts';
 import { schemaRecord } from '../views/schema-record.ts';
 import type { SchemaVersion, TopicSchemas } from '../views/topic-schemas.ts';
-import type { Mismatch, Validator } from './compile-schema.ts';
+import type { Validator } from './compile-schema.ts';
+import type { Mismatch } from './mismatch.ts';
 
 /** Patterns with a schema. Each node keeps all schemas in memory: 64 MiB if all have the maximum length. */
 const maxSchemas = 1_000;
-/** Validators in memory. A small one takes 50 KB and 1 ms to compile again. */
+/** Validators in memory. One with many patterns takes megabytes. */
 const maxValidators = 200;
 
-/** The validator and its libraries. They take 12 MB, so only nodes of clusters with schemas load them. */
+/** The validator and its library for patterns. Only nodes of clusters with schemas load them, to save memory. */
 type Compiler = typeof import('./compiler.ts');
 
 /** Checks messages against the schemas of their topics, and changes schemas. */
@@ -76,14 +77,14 @@ export class MessageSchemas {
   /** Sets or removes a schema; see `setSchemaRequestSchema`. Throws `NOT_FOUND` if there is none to remove. */
   async set(requester: string, { pattern, schema, force, ...concern }: SetSchemaRequest): Promise<SetSchemaResponse> {
     const compiler = await this.#load();
-    if (schema !== undefined) compiler.compile(schema);
+    const warnings = schema === undefined ? [] : [...compiler.warningsOf(schema)];
     const newest = this.#schemas.newest(pattern);
     if (newest === undefined && schema === undefined) {
       throw new GrapevineError('NOT_FOUND', `There is no schema for ${pattern}.`);
     }
     if (newest !== undefined && compiler.areEqual(newest.schema, schema)) {
       const { version, origin, seq } = newest;
-      return { version, heldBy: 1, token: encodeToken(new Map([[origin, seq + 1]])) };
+      return { version, heldBy: 1, token: encodeToken(new Map([[origin, seq + 1]])), warnings };
     }
     if (newest?.schema === undefined && this.#schemas.size >= maxSchemas) {
       throw new GrapevineError('SCHEMA_INVALID', `Expected at most ${maxSchemas} patterns with a schema.`);
@@ -92,7 +93,7 @@ export class MessageSchemas {
     const version = (newest?.version ?? 0) + 1;
     const change = { pattern, version, ...(schema === undefined ? {} : { schema }) };
     const { results, token } = await this.#write(schemaRecord(requester, change), concern);
-    return { version, heldBy: Math.min(...results.map(({ heldBy }) => heldBy)), token };
+    return { version, heldBy: Math.min(...results.map(({ heldBy }) => heldBy)), token, warnings };
   }
 
   /** Compiles current schemas before messages need them. */

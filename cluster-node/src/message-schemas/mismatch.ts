@@ -1,44 +1,39 @@
-import type { ErrorObject } from 'ajv/dist/2020.js';
-import type { Mismatch } from './compile-schema.ts';
+import { below } from './json-pointer.ts';
 
-/** Longest list of allowed values in a message, in characters. */
-const maxShown = 200;
-
-/** Returns the mismatch that `errors` describe. The last one is about the value that decides; the others say why alternatives do not match it. */
-export function mismatchOf(errors: readonly ErrorObject[]): Mismatch {
-  const last = errors.at(-1);
-  if (last === undefined) return { pointer: '', reason: 'does not match the schema' };
-  const { instancePath: pointer, keyword, params } = last;
-  if (keyword === 'oneOf' && params['passingSchemas'] !== null) {
-    return { pointer, reason: 'must not match several schemas in oneOf' };
-  }
-  if (keyword !== 'anyOf' && keyword !== 'oneOf') return { pointer, reason: reasonOf(last) };
-  const reasons = errors.slice(0, -1).map((error) => `${error.instancePath} ${reasonOf(error)}`.trim());
-  return { pointer, reason: brief(`must match a schema in ${keyword}: ${[...new Set(reasons)].join(', or ')}`) };
+/** Why a value does not match a schema. */
+export interface Mismatch {
+  /** JSON Pointer to the part of the value that does not match. */
+  readonly pointer: string;
+  readonly reason: string;
 }
 
-function reasonOf({ keyword, params, schema, message = 'does not match the schema' }: ErrorObject): string {
-  switch (keyword) {
-    case 'required':
-    case 'dependentRequired':
-      return `must have the property ${JSON.stringify(params['missingProperty'])}`;
-    case 'additionalProperties':
-      return `must not have the property ${JSON.stringify(params['additionalProperty'])}`;
-    case 'unevaluatedProperties':
-      return `must not have the property ${JSON.stringify(params['unevaluatedProperty'])}`;
-    case 'enum':
-      return `must be ${brief((schema as readonly unknown[]).map((one) => JSON.stringify(one)).join(' or '))}`;
-    case 'uniqueItems':
-      return 'must not have equal items';
-    case 'minLength':
-      return `must have at least ${schema} characters`;
-    case 'maxLength':
-      return `must have at most ${schema} characters`;
-    case 'false schema':
-      return 'is not allowed';
-    default:
-      return brief(message);
+/** A mismatch before it is put into words. Most are never shown, because another alternative matches. */
+export type Failure =
+  | { readonly reason: string /** The property that the reason ends with. */; readonly name?: string }
+  | { readonly step: string | number; readonly inner: Failure }
+  | { readonly keyword: 'anyOf' | 'oneOf'; readonly alternatives: readonly Failure[] };
+
+/** Longest reason, in characters. */
+const maxShown = 200;
+/** Failed alternatives that are looked at for one reason. Nested ones can be millions. */
+const maxAlternatives = 100;
+
+/** `pointer` is the place of the value that failed. */
+export function mismatchOf(failure: Failure, pointer = ''): Mismatch {
+  if ('step' in failure) return mismatchOf(failure.inner, below(pointer, failure.step));
+  if ('reason' in failure) {
+    const { reason, name } = failure;
+    return { pointer, reason: brief(name === undefined ? reason : `${reason} ${JSON.stringify(name)}`) };
   }
+  const causes = causesOf(failure, pointer).take(maxAlternatives);
+  const reasons = new Set(causes.map((cause) => `${cause.pointer} ${cause.reason}`.trim()));
+  return { pointer, reason: brief(`must match a schema in ${failure.keyword}: ${[...reasons].join(', or ')}`) };
+}
+
+function* causesOf(failure: Failure, pointer: string): Generator<Mismatch, undefined> {
+  if ('step' in failure) yield* causesOf(failure.inner, below(pointer, failure.step));
+  else if ('reason' in failure) yield mismatchOf(failure, pointer);
+  else for (const alternative of failure.alternatives) yield* causesOf(alternative, pointer);
 }
 
 function brief(text: string): string {

@@ -1,14 +1,24 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { formats } from './formats.ts';
-import { linearPattern } from './linear-pattern.ts';
-import { type ApplicatorKind, applicatorKind, type Keyword, type Schema, type SchemaDocument } from './schema.ts';
+import { numberFormats, textFormats } from './formats.ts';
+import { below } from './json-pointer.ts';
+import { compilePattern, type Pattern } from './pattern.ts';
+import { References } from './references.ts';
+import {
+  type ApplicatorKind,
+  applicatorKind,
+  isJsonObject,
+  type JsonObject,
+  type Keyword,
+  type Schema,
+  type SchemaDocument,
+} from './schema.ts';
 
-/**
- * Maximum number of subschemas, counting what `$ref` names once. Compiling takes about 0.1 ms for each, and the node does nothing else meanwhile.
- */
+/** Maximum number of subschemas, counting what `$ref` names once. The node does nothing else while it compiles them. */
 const maxSubschemas = 1_000;
-
-type Json = Readonly<Record<string, unknown>>;
+/** Instructions of all patterns in a schema. Most patterns have 5 to 150, and `.{1,255}` has 500. Each takes about 200 bytes. */
+const maxInstructions = 250_000;
+/** Warnings for one schema. Each unknown name gets one. */
+const maxWarnings = 20;
 
 const types = ['null', 'boolean', 'object', 'array', 'number', 'integer', 'string'];
 
@@ -27,7 +37,7 @@ const values: Readonly<Partial<Record<Keyword, Value>>> = {
     expected: `one of ${types.join(', ')}, or a list of them`,
     allows: (value) => [value].flat().every((one) => isText(one) && types.includes(one)) && !isEmptyList(value),
   },
-  enum: { expected: 'a list of values', allows: (value) => Array.isArray(value) && value.length > 0 },
+  enum: { expected: 'a list of values', allows: Array.isArray },
   multipleOf: { expected: 'a number above 0', allows: (value) => typeof value === 'number' && value > 0 },
   minimum: number,
   maximum: number,
@@ -36,10 +46,7 @@ const values: Readonly<Partial<Record<Keyword, Value>>> = {
   minLength: size,
   maxLength: size,
   pattern: { expected: 'a regular expression', allows: isText },
-  format: {
-    expected: `one of ${formats.join(', ')}`,
-    allows: (value) => (formats as readonly unknown[]).includes(value),
-  },
+  format: { expected: 'the name of a format', allows: isText },
   minItems: size,
   maxItems: size,
   uniqueItems: { expected: 'true or false', allows: (value) => typeof value === 'boolean' },
@@ -50,13 +57,18 @@ const values: Readonly<Partial<Record<Keyword, Value>>> = {
   required: names,
   dependentRequired: {
     expected: 'lists of property names',
-    allows: (value) => isJson(value) && Object.values(value).every(isTexts),
+    allows: (value) => isJsonObject(value) && Object.values(value).every(isTexts),
   },
 };
 
 /** Keywords that describe a schema or contain definitions. They check nothing themselves. */
 const ignored = new Set([
   '$schema',
+  '$id',
+  '$anchor',
+  '$dynamicAnchor',
+  '$recursiveAnchor',
+  '$vocabulary',
   '$comment',
   '$defs',
   'definitions',
@@ -76,14 +88,13 @@ const ignored = new Set([
 ]);
 
 /** What to write instead of keywords that people expect. */
-const hints: Readonly<Record<string, string>> = {
-  nullable: 'write "type": ["string", "null"] instead',
-  $anchor: 'refer to definitions as #/$defs/NAME',
-  $dynamicRef: 'use $ref',
-  $recursiveRef: 'use $ref',
-  id: 'use $id at the top of the schema',
-  $id: 'only the top of the schema can have it',
-};
+const hints: ReadonlyMap<string, string> = new Map([
+  ['nullable', '; write "type": ["string", "null"] instead'],
+  ['id', '; write $id instead'],
+]);
+
+/** Keywords of the specification that nodes do not apply. Ignoring them would accept messages that do not match. */
+const unsupported: ReadonlySet<string> = new Set(['$dynamicRef', '$recursiveRef']);
 
 /** Where the reader is. */
 interface Place {
@@ -95,8 +106,7 @@ interface Place {
 
 /**
  * Reads a JSON Schema of draft 2020-12, or of an earlier one from draft 6 on. Throws `SCHEMA_INVALID` with the place if it is invalid, too large,
- * refers to other documents or to itself without end, or has a keyword that is unknown: such a keyword is more often misspelt than
- * meant to be ignored.
+ * or refers to other documents or to itself without end. Unknown keywords and formats check nothing, and cause a warning.
  */
 export function readSchema(schema: unknown): SchemaDocument {
   return new SchemaReader(schema).read();
@@ -104,24 +114,27 @@ export function readSchema(schema: unknown): SchemaDocument {
 
 class SchemaReader {
   readonly #root: unknown;
-  readonly #id: string | undefined;
+  readonly #references: References;
+  readonly #patterns = new Map<string, Pattern>();
+  /** By the name that is unknown. */
+  readonly #warnings = new Map<string, string>();
   readonly #definitions: Schema[] = [];
   /** Numbers of definitions by their pointers. */
   readonly #numbers = new Map<string, number>();
   /** For each definition, those that apply to the same value. */
   readonly #sameValue: Set<number>[] = [];
   #count = 0;
+  #instructions = 0;
 
   constructor(root: unknown) {
     this.#root = root;
-    const id = isJson(root) ? root['$id'] : undefined;
-    this.#id = isText(id) ? id.replace(/#$/, '') : undefined;
+    this.#references = new References(root);
   }
 
   read(): SchemaDocument {
     this.#define('', this.#root);
     this.#requireEnd();
-    return { definitions: this.#definitions };
+    return { definitions: this.#definitions, patterns: this.#patterns, warnings: [...this.#warnings.values()] };
   }
 
   /** Returns the number of the definition at `pointer`. */
@@ -140,20 +153,42 @@ class SchemaReader {
     const { pointer } = place;
     if (++this.#count > maxSubschemas) throw invalid('', `expected at most ${maxSubschemas} subschemas`);
     if (typeof schema === 'boolean') return schema;
-    if (!isJson(schema)) throw invalid(pointer, 'expected a schema, which is an object or a boolean');
+    if (!isJsonObject(schema)) throw invalid(pointer, 'expected a schema, which is an object or a boolean');
     const read: Record<string, unknown> = {};
     for (const [keyword, value] of Object.entries(modern(schema))) {
-      const at = `${pointer}/${escaped(keyword)}`;
+      const at = below(pointer, keyword);
       const kind = applicatorKind(keyword);
-      if (keyword === '$ref') read[keyword] = this.#reference(value, at, place);
+      if (keyword === '$ref') read[keyword] = this.#reference(value, schema, at, place);
       else if (kind !== undefined) read[keyword] = this.#subschemas(keyword, kind, value, at, place);
-      else if (Object.hasOwn(values, keyword)) read[keyword] = checkedValue(keyword as Keyword, value, at);
-      else if (!ignored.has(keyword) && !keyword.startsWith('x-') && !(keyword === '$id' && pointer === '')) {
-        const hint = Object.hasOwn(hints, keyword) ? `; ${hints[keyword]}` : '';
-        throw invalid(at, `this keyword is not supported${hint}`);
+      else if (keyword === 'format' && isText(value) && !textFormats.has(value) && !numberFormats.has(value)) {
+        this.#warn(`format ${brief(value)}`, at);
+      } else if (Object.hasOwn(values, keyword)) read[keyword] = this.#value(keyword as Keyword, value, at);
+      else if (unsupported.has(keyword)) throw invalid(at, 'this keyword is not supported; use $ref');
+      else if (!ignored.has(keyword) && !keyword.startsWith('x-')) {
+        this.#warn(`keyword ${brief(keyword)}`, at, hints.get(keyword));
       }
     }
     return read;
+  }
+
+  #warn(name: string, pointer: string, hint = ''): void {
+    if (this.#warnings.has(name) || this.#warnings.size >= maxWarnings) return;
+    this.#warnings.set(name, `${pointer}: the ${name} is unknown and checks nothing${hint}.`);
+  }
+
+  #value(keyword: Keyword, value: unknown, pointer: string): unknown {
+    const { expected, allows } = values[keyword] ?? {};
+    if (allows?.(value) !== true) throw invalid(pointer, `expected ${expected}; found ${brief(value)}`);
+    if (keyword === 'pattern') this.#addPattern(String(value), pointer);
+    return keyword === 'type' ? [...new Set([value].flat())] : value;
+  }
+
+  #addPattern(source: string, pointer: string): void {
+    if (this.#patterns.has(source)) return;
+    const pattern = compilePattern(source, maxInstructions - this.#instructions);
+    if ('problem' in pattern) throw invalid(pointer, pattern.problem);
+    this.#patterns.set(source, pattern);
+    this.#instructions += pattern.size;
   }
 
   #subschemas(keyword: string, kind: ApplicatorKind, value: unknown, pointer: string, { sameValue }: Place): unknown {
@@ -164,38 +199,26 @@ class SchemaReader {
       case 'one':
         return read(value, pointer);
       case 'list':
-        if (!Array.isArray(value) || value.length === 0) throw invalid(pointer, 'expected a list of schemas');
-        return value.map((schema, i) => read(schema, `${pointer}/${i}`));
+        // zod writes an empty `prefixItems` for an empty tuple.
+        if (!Array.isArray(value) || (value.length === 0 && keyword !== 'prefixItems'))
+          throw invalid(pointer, 'expected a list of schemas');
+        return value.map((schema, i) => read(schema, below(pointer, i)));
       case 'named':
-        if (!isJson(value)) throw invalid(pointer, 'expected an object with a schema for each name');
+        if (!isJsonObject(value)) throw invalid(pointer, 'expected an object with a schema for each name');
         for (const name of keyword === 'patternProperties' ? Object.keys(value) : []) {
-          requirePattern(name, `${pointer}/${escaped(name)}`);
+          this.#addPattern(name, below(pointer, name));
         }
         return Object.fromEntries(
-          Object.entries(value).map(([name, schema]) => [
-            requireName(name, pointer),
-            read(schema, `${pointer}/${escaped(name)}`),
-          ]),
+          Object.entries(value).map(([name, schema]) => [name, read(schema, below(pointer, name))]),
         );
     }
   }
 
-  #reference(value: unknown, pointer: string, { sameValue }: Place): number {
-    const own = isText(value) && this.#id !== undefined && value.startsWith(`${this.#id}#`);
-    const target = own ? value.slice(this.#id?.length) : value;
-    if (!isText(target) || !/^#(\/.*)?$/s.test(target)) {
-      const rule =
-        'other documents are never fetched; copy the definition into this schema and refer to it as #/$defs/NAME';
-      throw invalid(pointer, `expected a place in this schema; ${rule}`);
-    }
-    const path = target.slice(1).split('/').slice(1).map(unescaped);
-    let found = this.#root;
-    for (const step of path) {
-      const holds = typeof found === 'object' && found !== null && Object.hasOwn(found, step);
-      if (!holds) throw invalid(pointer, `there is nothing at ${target}`);
-      found = (found as Json)[step];
-    }
-    const number = this.#define(path.map((step) => `/${escaped(step)}`).join(''), found);
+  #reference(value: unknown, from: JsonObject, pointer: string, { sameValue }: Place): number {
+    if (!isText(value)) throw invalid(pointer, `expected a place in this schema; found ${brief(value)}`);
+    const target = this.#references.resolve(value, from);
+    if ('problem' in target) throw invalid(pointer, target.problem);
+    const number = this.#define(target.pointer, target.schema);
     sameValue.add(number);
     return number;
   }
@@ -229,7 +252,7 @@ const staying: ReadonlySet<string> = new Set([
 ]);
 
 /** Replaces keywords of earlier drafts. */
-function modern(schema: Json): Json {
+function modern(schema: JsonObject): JsonObject {
   const { items, additionalItems, dependencies, const: constant, ...rest } = schema;
   const changed: Record<string, unknown> = { ...rest };
   if (Array.isArray(items)) {
@@ -241,21 +264,16 @@ function modern(schema: Json): Json {
     changed[others === undefined ? 'enum' : 'allOf'] =
       others === undefined ? [constant] : [{ enum: [constant] }, ...[changed['allOf'] ?? []].flat()];
   }
-  if (isJson(dependencies)) {
+  if (isJsonObject(dependencies)) {
     const parts = Object.entries(dependencies);
     const part = (areNames: boolean): unknown =>
       Object.fromEntries(parts.filter(([, value]) => Array.isArray(value) === areNames));
-    changed['dependentRequired'] = part(true);
-    changed['dependentSchemas'] = part(false);
+    const replacement = { dependentRequired: part(true), dependentSchemas: part(false) };
+    if (Object.keys(replacement).some((keyword) => Object.hasOwn(changed, keyword))) {
+      changed['allOf'] = [...[changed['allOf'] ?? []].flat(), replacement];
+    } else Object.assign(changed, replacement);
   }
   return changed;
-}
-
-function checkedValue(keyword: Keyword, value: unknown, pointer: string): unknown {
-  const { expected, allows } = values[keyword] ?? {};
-  if (allows?.(value) !== true) throw invalid(pointer, `expected ${expected}; found ${brief(value)}`);
-  if (keyword === 'pattern') requirePattern(String(value), pointer);
-  return keyword === 'type' ? [value].flat() : value;
 }
 
 /** Longest value that a message repeats, in characters. */
@@ -266,44 +284,11 @@ function brief(value: unknown): string {
   return text.length > maxShown ? `${text.slice(0, maxShown)}…` : text;
 }
 
-function requirePattern(source: string, pointer: string): void {
-  const compiled = linearPattern(source);
-  if ('problem' in compiled) throw invalid(pointer, compiled.problem);
-}
-
-/** The validator silently skips this name. */
-function requireName(name: string, pointer: string): string {
-  if (name === '__proto__') throw invalid(pointer, 'a property cannot be called __proto__');
-  return name;
-}
-
 function invalid(pointer: string, problem: string): GrapevineError {
   const place = pointer === '' ? 'the schema' : pointer;
   return new GrapevineError('SCHEMA_INVALID', `${place}: ${problem}.`, { extensions: { pointer } });
 }
 
-function isJson(value: unknown): value is Json {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
-
 function isEmptyList(value: unknown): boolean {
   return Array.isArray(value) && value.length === 0;
-}
-
-/** RFC 6901, section 4. */
-function escaped(step: string): string {
-  return step.replaceAll('~', '~0').replaceAll('/', '~1');
-}
-
-function unescaped(step: string): string {
-  const text = /%[0-9a-f]{2}/i.test(step) ? decoded(step) : step;
-  return text.replaceAll('~1', '/').replaceAll('~0', '~');
-}
-
-function decoded(step: string): string {
-  try {
-    return decodeURIComponent(step);
-  } catch {
-    return step;
-  }
 }

@@ -1,3 +1,5 @@
+import type { Pattern } from './pattern.ts';
+
 /**
  * A JSON Schema in the form that this node works with: only keywords that check something, in the notation of draft 2020-12, with `const` as an
  * `enum`, and `$ref` as the number of a definition.
@@ -50,6 +52,16 @@ export type Keyword = keyof SchemaObject;
 export interface SchemaDocument {
   /** The whole schema is the first one. */
   readonly definitions: readonly Schema[];
+  /** The regular expressions in the definitions, by their source. */
+  readonly patterns: ReadonlyMap<string, Pattern>;
+  /** The keywords and formats that check nothing because they are unknown, each with its place. */
+  readonly warnings: readonly string[];
+}
+
+export type JsonObject = Readonly<Record<string, unknown>>;
+
+export function isJsonObject(value: unknown): value is JsonObject {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 /** The keywords that contain schemas: one, a list, or an object with one for each name. */
