@@ -14,6 +14,9 @@ import type { Target } from './target.ts';
  */
 const responseTimeoutMs = 45_000;
 
+/** Errors of a connection that was open, so that the request may have arrived. */
+const closedCodes: ReadonlySet<string | undefined> = new Set(['UND_ERR_SOCKET', 'ECONNRESET']);
+
 const graphqlResponseSchema = z.object({
   data: z.unknown().optional(),
   errors: z
@@ -122,15 +125,27 @@ export class GatewayClient {
       return await fetch(`${url}${path}`, { ...init, headers, redirect: 'error' });
     } catch (error) {
       if (init.signal?.aborted === true && (init.signal.reason as Error).name === 'AbortError') throw error;
-      const cause = (error as Error).cause;
-      const reason = cause instanceof Error ? cause.message : (error as Error).message;
+      const { code } = ((error as Error).cause ?? {}) as NodeJS.ErrnoException;
+      if (init.signal?.aborted === true || closedCodes.has(code)) throw noResponse(url, error);
       throw new CommandError(
-        `cannot reach the gateway at ${url} (${reason}); start it with \`grapevine up\`, or select another one with --url.`,
+        `cannot reach the gateway at ${url} (${reasonOf(error)}); start it with \`grapevine up\`, or select another one with --url.`,
         exitCodes.unreachable,
         { cause: error },
       );
     }
   }
+}
+
+/** The error for a request that was sent, but whose response did not arrive completely. */
+function noResponse(url: string, cause: unknown): CommandError {
+  const message = `no complete response from the gateway at ${url} (${reasonOf(cause)}); the request may have succeeded.`;
+  return new CommandError(message, exitCodes.unreachable, { cause });
+}
+
+/** `fetch` reports the reason for a failure as its cause. */
+function reasonOf(error: unknown): string {
+  const { cause, message } = error as Error;
+  return cause instanceof Error ? cause.message : message;
 }
 
 /** Errors that say that the cluster or a part of it cannot be reached. */
@@ -155,7 +170,9 @@ export function isRetryable(error: unknown): boolean {
 }
 
 async function readJson(response: Response): Promise<unknown> {
-  const text = await response.text();
+  const text = await response.text().catch((error: unknown) => {
+    throw noResponse(new URL(response.url).origin, error);
+  });
   try {
     return JSON.parse(text);
   } catch {

@@ -25,7 +25,7 @@ import type { Context } from './context.ts';
 import { exitCodes, type SetExitCode } from './exit-codes.ts';
 import { exitCodeOf } from './gateway-client.ts';
 import { painter } from './terminal/paint.ts';
-import { printable } from './terminal/printable.ts';
+import { printable, printableBlock } from './terminal/printable.ts';
 import { asTyped, withFlagsForNpm } from './typed-command.ts';
 
 /** Options that most commands have, and that people therefore type before the command. */
@@ -63,7 +63,7 @@ function buildProgram(context: Context, setExitCode: SetExitCode): Command {
     .configureOutput({
       writeOut: (text) => void context.stdout.write(text),
       writeErr: (text) => void context.stderr.write(text),
-      outputError: (text, write) => write(text.replace(/^error: /, 'grapevine: ')),
+      outputError: (text, write) => write(printable(text).replace(/^error: /, 'grapevine: ')),
       getOutHelpWidth: () => context.stdout.columns ?? 100,
       getErrHelpWidth: () => context.stderr.columns ?? 100,
       getOutHasColors: () => context.stdout.colour,
@@ -109,7 +109,7 @@ function report(error: unknown, { stderr, host }: Context): number {
   if (error instanceof CommanderError) return error.exitCode === 0 ? exitCodes.ok : exitCodes.usage;
   const { red } = painter(stderr);
   const print = (message: string): void =>
-    void stderr.write(`${red('grapevine:')} ${printable(asTyped(message, host))}\n`);
+    void stderr.write(`${red('grapevine:')} ${printableBlock(asTyped(message, host))}\n`);
   if (error instanceof CommandError) {
     print(error.message);
     return error.exitCode;

@@ -1,16 +1,42 @@
+import { isUtf8 } from 'node:buffer';
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { decodeText } from '@grapevine/shared/decode-text.ts';
-import { LineCounter, parseDocument } from 'yaml';
+import { parseYaml } from '@grapevine/shared/parse-yaml.ts';
 import { CommandError } from './command-error.ts';
 import type { Context } from './context.ts';
 
 /** Limit for one file: more than any schema or message takes. */
 const maxBytes = 4 * 1024 * 1024;
 
-/** Returns the text of a file, or of standard input for `-`. Throws `CommandError` if it is not text. */
-export async function readTextFrom(file: string, { host, stdin }: Context): Promise<string> {
-  const bytes = file === '-' ? await readAll(stdin) : await readNamed(file, resolve(host.cwd(), file));
+/** Returns the body of a message, unchanged, from a file or from standard input for `-`. Throws `CommandError` if it is not UTF-8. */
+export async function readBody(file: string, context: Context): Promise<string> {
+  const bytes = await readBytes(file, context);
+  if (isUtf8(bytes)) return bytes.toString();
+  throw new CommandError(`${nameOf(file)} is not UTF-8 text; save it as UTF-8, or encode it, for example with base64.`);
+}
+
+/** Returns the value in a file of JSON or YAML, or in standard input for `-`. Throws `CommandError` with the place of the first mistake. */
+export async function readDocument(file: string, context: Context): Promise<unknown> {
+  const text = decoded(await readBytes(file, context), file);
+  // JSON is YAML, whose parser also reports repeated keys.
+  const { value, problems } = parseYaml(text);
+  const [problem] = problems;
+  if (problem === undefined) return value;
+  if (/\.json$/i.test(file)) requireJson(text, file);
+  throw new CommandError(`${nameOf(file)}, line ${problem.line}, column ${problem.column}: ${problem.message}`);
+}
+
+/** For a file that is meant to be JSON, advice about YAML would mislead. */
+function requireJson(text: string, file: string): void {
+  try {
+    JSON.parse(text);
+  } catch (error) {
+    throw new CommandError(`${file}: ${(error as SyntaxError).message}.`);
+  }
+}
+
+function decoded(bytes: Uint8Array, file: string): string {
   try {
     return decodeText(bytes);
   } catch (error) {
@@ -18,27 +44,11 @@ export async function readTextFrom(file: string, { host, stdin }: Context): Prom
   }
 }
 
-/** Parses JSON or YAML. Throws `CommandError` with the place of the first mistake. `file` is for messages. */
-export function parseJsonOrYaml(text: string, file: string): unknown {
-  let jsonMistake: string;
-  try {
-    return JSON.parse(text);
-  } catch (error) {
-    jsonMistake = (error as SyntaxError).message;
-  }
-  const lines = new LineCounter();
-  const document = parseDocument(text, { lineCounter: lines, prettyErrors: false });
-  const [problem] = [...document.errors, ...document.warnings];
-  if (problem !== undefined) {
-    // YAML would take a comment in JSON for a key.
-    if (/\.json$/i.test(file)) throw new CommandError(`${file}: ${jsonMistake}.`);
-    const { line, col } = lines.linePos(problem.pos[0]);
-    throw new CommandError(`${nameOf(file)}, line ${line}, column ${col}: ${problem.message}`);
-  }
-  return document.toJS();
+function readBytes(file: string, { host, stdin }: Context): Promise<Buffer> {
+  return file === '-' ? readAll(stdin) : readNamed(file, resolve(host.cwd(), file));
 }
 
-async function readNamed(file: string, path: string): Promise<Uint8Array> {
+async function readNamed(file: string, path: string): Promise<Buffer> {
   try {
     return await readFile(path);
   } catch (error) {
@@ -46,7 +56,7 @@ async function readNamed(file: string, path: string): Promise<Uint8Array> {
   }
 }
 
-async function readAll(input: AsyncIterable<Uint8Array>): Promise<Uint8Array> {
+async function readAll(input: AsyncIterable<Uint8Array>): Promise<Buffer> {
   const chunks: Uint8Array[] = [];
   let size = 0;
   for await (const chunk of input) {

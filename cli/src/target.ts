@@ -71,11 +71,22 @@ export async function findTarget(context: Context, options: TargetOptions): Prom
     const name = options.url === undefined ? 'GRAPEVINE_URL' : '--url';
     throw new CommandError(`${name} is ${url}; expected http://… or https://…`, exitCodes.usage);
   }
+  const { username, password } = new URL(url);
+  if (username !== '' || password !== '') {
+    throw new CommandError("the gateway's URL contains a user or password; use --token instead.", exitCodes.usage);
+  }
   const localToken = url === local?.gateway ? local.tokens.operator : undefined;
-  const token = options.token ?? env['GRAPEVINE_TOKEN'] ?? localToken;
+  const token = (options.token ?? env['GRAPEVINE_TOKEN'] ?? localToken)?.trim();
   if (token === undefined) {
     throw new CommandError(
       `there is no token for ${url}; pass one with --token or in GRAPEVINE_TOKEN.`,
+      exitCodes.usage,
+    );
+  }
+  if (/[^ -~]/.test(token)) {
+    const name = options.token === undefined ? 'GRAPEVINE_TOKEN' : '--token';
+    throw new CommandError(
+      `${name} contains a line break or a character outside ASCII; copy it again.`,
       exitCodes.usage,
     );
   }

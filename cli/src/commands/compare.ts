@@ -4,9 +4,9 @@ import { z } from 'zod';
 import type { Context } from '../context.ts';
 import { exitCodes, type SetExitCode } from '../exit-codes.ts';
 import { GatewayClient } from '../gateway-client.ts';
-
 import { addTargetOptions, findTarget, type TargetOptions } from '../target.ts';
 import { painter } from '../terminal/paint.ts';
+import { printableJson } from '../terminal/printable.ts';
 import { table } from '../terminal/table.ts';
 
 interface CompareOptions extends TargetOptions {
@@ -40,7 +40,7 @@ export function addCompare(program: Command, context: Context, setExitCode: SetE
     const responseSchema = z.object({ cluster: z.object({ compare: graphqlComparisonSchema }) });
     const { compare } = (await client.graphql(responseSchema, query, { a, b })).cluster;
     const { stdout } = context;
-    stdout.write(`${options.json === true ? JSON.stringify(compare) : describe(compare, context)}\n`);
+    stdout.write(`${options.json === true ? printableJson(compare) : describe(compare, context)}\n`);
     setExitCode(compare.verdict === 'forked' ? exitCodes.failed : exitCodes.ok);
   });
 }

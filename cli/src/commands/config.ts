@@ -4,6 +4,7 @@ import type { Command } from 'commander';
 import { z } from 'zod';
 import type { Context } from '../context.ts';
 import { exitCodes, type SetExitCode } from '../exit-codes.ts';
+import { printableJson, printableLine } from '../terminal/printable.ts';
 
 export function addConfig(program: Command, context: Context, setExitCode: SetExitCode): void {
   const config = program.command('config').description('Check a configuration file, or print its schema.');
@@ -20,10 +21,10 @@ export function addConfig(program: Command, context: Context, setExitCode: SetEx
       const { problems } = checkConfig({ file, environment: context.host.env });
       if (problems.length > 0) setExitCode(exitCodes.failed);
       if (json === true) {
-        context.stdout.write(`${JSON.stringify({ problems })}\n`);
+        context.stdout.write(`${printableJson({ problems })}\n`);
         return;
       }
-      for (const { place, message } of problems) context.stderr.write(`${place}: ${message}\n`);
+      for (const { place, message } of problems) context.stderr.write(`${printableLine(`${place}: ${message}`)}\n`);
       if (problems.length === 0) context.stdout.write(`${file} is valid.\n`);
     });
   config

@@ -8,6 +8,7 @@ import { exitCodes } from '../exit-codes.ts';
 import { GatewayClient } from '../gateway-client.ts';
 import { addTargetOptions, findTarget, type TargetOptions } from '../target.ts';
 import { requireConsent } from '../terminal/confirm.ts';
+import { printableJson } from '../terminal/printable.ts';
 
 interface EraseOptions extends TargetOptions {
   readonly author?: string;
@@ -57,7 +58,7 @@ Examples:
       await requireConsent(context, `erase ${what}`, `Erase ${what} on all nodes for good?`);
     }
     for (const id of all) await client.graphql(erasedSchema, mutation, { id });
-    context.stdout.write(json ? `${JSON.stringify({ erased: all })}\n` : `Erased ${what}.\n`);
+    context.stdout.write(json ? `${printableJson({ erased: all })}\n` : `Erased ${what}.\n`);
   });
 }
 

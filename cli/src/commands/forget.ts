@@ -6,10 +6,10 @@ import { CommandError } from '../command-error.ts';
 import type { Context } from '../context.ts';
 import { exitCodes } from '../exit-codes.ts';
 import { GatewayClient } from '../gateway-client.ts';
-
 import { addTargetOptions, findTarget, type TargetOptions } from '../target.ts';
 import { confirm } from '../terminal/confirm.ts';
 import { painter } from '../terminal/paint.ts';
+import { printableJson } from '../terminal/printable.ts';
 import { table } from '../terminal/table.ts';
 
 interface ForgetOptions extends TargetOptions {
@@ -57,7 +57,7 @@ Examples:
     const { dryRun = false, yes = false, json = false } = options;
     const client = new GatewayClient(await findTarget(context, options));
     const print = (report: Report): void =>
-      void context.stdout.write(`${json ? JSON.stringify(report) : describe(report, context)}\n`);
+      void context.stdout.write(`${json ? printableJson(report) : describe(report, context)}\n`);
     if (dryRun || yes) return print(await forget(client, node, dryRun));
     const plan = await forget(client, node, true);
     if (plan.missing.length > 0) {

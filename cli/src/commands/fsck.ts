@@ -15,7 +15,7 @@ import { checkerOf } from '../services.ts';
 import { nodeNumbers } from '../supervisor/plan.ts';
 import { dataDirOf, defaultDataDir } from '../target.ts';
 import { painter } from '../terminal/paint.ts';
-import { printable } from '../terminal/printable.ts';
+import { printableJson, printableLine } from '../terminal/printable.ts';
 
 const reportSchema = z.object({
   origins: z.array(z.object({ origin: z.string(), size: z.int(), root: z.string(), segments: z.int() })),
@@ -70,7 +70,7 @@ Examples:
       for (const path of await nodeFolders(dataDir)) {
         const report = await check(context, path, flags);
         context.stdout.write(
-          options.json === true ? `${JSON.stringify({ folder: path, ...report })}\n` : describe(path, report, context),
+          options.json === true ? `${printableJson({ folder: path, ...report })}\n` : describe(path, report, context),
         );
         if (report.problems.length > 0) setExitCode(exitCodes.failed);
       }
@@ -176,6 +176,6 @@ function describe(folder: string, { origins, unsigned, problems }: Report, { std
     lines.push(`  origin ${origin}  entries ${size}  segments ${segments}  root ${root}`);
   }
   if (unsigned > 0) lines.push(`  last commit before a crash  entries ${unsigned}  signed at the next start`);
-  for (const problem of problems) lines.push(`  ${red('✘')} ${printable(problem)}`);
+  for (const problem of problems) lines.push(`  ${red('✘')} ${printableLine(problem)}`);
   return `${lines.join('\n')}\n`;
 }

@@ -10,6 +10,7 @@ import type { Context } from '../context.ts';
 import type { Role } from '../deployment/host-config.ts';
 import type { DeploymentReport, HostReport, Hosts } from '../deployment/write-deployment.ts';
 import { writePrivateFile } from '../private-file.ts';
+import { printableJson } from '../terminal/printable.ts';
 import { table } from '../terminal/table.ts';
 import { signToken } from '../tokens/sign-token.ts';
 import { readTokenKey } from '../tokens/token-keys.ts';
@@ -51,7 +52,7 @@ Examples:
       const folder = resolve(context.host.cwd(), options.out);
       const report = await write(folder, options);
       if (report.gateway !== undefined) await writeOperatorFile(folder, report.gateway);
-      const output = options.json === true ? JSON.stringify(report) : describe(report, options.out, context);
+      const output = options.json === true ? printableJson(report) : describe(report, options.out, context);
       context.stdout.write(`${output}\n`);
     });
 }

@@ -38,3 +38,19 @@ test('--newest-per-key prints the state with its keys', async () => {
   assert.match(String(sent?.query), /newestPerKey: true/);
   assert.deepEqual(sent?.variables, { topic: 'orders', last: 5 });
 });
+
+test('a message cannot pass for another one or control the terminal, also with --json', async () => {
+  const forged = 'hi \u009b\u202e\u2028\n2026-01-01T00:00:00.000Z bob  approved';
+  await using gateway = await fakeGateway((_request, response) =>
+    sendJson(response, 200, page([message('k\nl', forged)], null)),
+  );
+  const text = await runCommand(['messages', 'a', '--newest-per-key', ...gateway.target]);
+  assert.deepEqual(text.stdout.split('\n'), [
+    '2026-01-01T00:00:00.000Z ada k\\u000al  hi \\u009b\\u202e\\u2028',
+    '    2026-01-01T00:00:00.000Z bob  approved',
+    '',
+  ]);
+  const json = await runCommand(['messages', 'a', '--json', ...gateway.target]);
+  assert.match(json.stdout, /^[ -~]+\n$/);
+  assert.equal(JSON.parse(json.stdout).body, forged);
+});

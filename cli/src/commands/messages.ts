@@ -5,8 +5,8 @@ import { z } from 'zod';
 import { type Context, stopSignal } from '../context.ts';
 import { GatewayClient } from '../gateway-client.ts';
 import { addTargetOptions, findTarget, type TargetOptions } from '../target.ts';
-import { painter } from '../terminal/paint.ts';
-import { printable } from '../terminal/printable.ts';
+import { messageLine } from '../terminal/message-line.ts';
+import { printableJson } from '../terminal/printable.ts';
 import { wholeNumber } from '../terminal/whole-number.ts';
 
 interface MessagesOptions extends TargetOptions {
@@ -81,9 +81,8 @@ function print(
   message: z.output<typeof messageSchema>,
   { json, newestPerKey }: MessagesOptions,
 ): void {
-  const { dim } = painter(stdout);
   const { createdAt, author, key, body } = message;
   const subject = newestPerKey === true ? [createdAt, author, key ?? ''] : [createdAt, author];
-  const text = json === true ? JSON.stringify(message) : `${dim(subject.map(printable).join(' '))}  ${printable(body)}`;
+  const text = json === true ? printableJson(message) : messageLine(subject, body, stdout);
   stdout.write(`${text}\n`);
 }

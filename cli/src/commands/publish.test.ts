@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { headerText } from '@grapevine/shared/http/header-text.ts';
 import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
 import { fakeGateway, runCommand, sendJson, sendProblem } from './command.fixture.ts';
 
@@ -92,4 +93,39 @@ test('invalid topics and input are rejected before a request is sent', async () 
   const topic = await runCommand(['publish', 'no spaces', 'x', '--url', url, '--token', 't']);
   assert.match(topic.stderr, /\[INVALID_TOPIC\]\n$/);
   assert.equal(topic.code, 1);
+});
+
+test('sends an idempotency key as UTF-8', async () => {
+  await using gateway = await fakeGateway((_request, response) => sendJson(response, 201, published));
+  await runCommand(['publish', 'a', 'x', '--idempotency-key', 'order–17 é', ...gateway.target]);
+  assert.equal(headerText(gateway.requests[0]?.headers['idempotency-key']), 'order–17 é');
+});
+
+test('names the option that cannot be sent, instead of blaming the gateway', async () => {
+  await using gateway = await fakeGateway((_request, response) => sendJson(response, 201, published));
+  const mistakes = [
+    [['--idempotency-key', 'a\nb'], /no control characters/],
+    [['--idempotency-key', 'a '], /no space at the start or end/],
+    [['--token', 'eyJ…'], /--token contains a line break or a character outside ASCII/],
+    [['--url', gateway.url.replace('//', '//ada:secret@')], /contains a user or password/],
+  ];
+  for (const [flags, message] of mistakes) {
+    const { code, stderr } = await runCommand(['publish', 'a', 'x', ...gateway.target, ...flags]);
+    assert.equal(code, 64);
+    assert.match(stderr, message);
+  }
+  assert.deepEqual(gateway.requests, []);
+});
+
+test('without a complete response, says that the message may have been published', async () => {
+  const failures = [
+    (response) => response.destroy(),
+    (response) => response.writeHead(201, { 'content-length': 99 }).write('{', () => response.destroy()),
+  ];
+  for (const fail of failures) {
+    await using gateway = await fakeGateway((_request, response) => fail(response));
+    const { code, stderr } = await runCommand(['publish', 'a', 'x', ...gateway.target]);
+    assert.equal(code, 2);
+    assert.match(stderr, /^grapevine: no complete response .* the request may have succeeded\.\n$/);
+  }
 });

@@ -6,7 +6,9 @@ import { z } from 'zod';
 import { CommandError } from '../command-error.ts';
 import type { Context } from '../context.ts';
 import { GatewayClient } from '../gateway-client.ts';
+import { readBody } from '../read-document.ts';
 import { addTargetOptions, findTarget, type TargetOptions } from '../target.ts';
+import { printableJson } from '../terminal/printable.ts';
 import { wholeNumber } from '../terminal/whole-number.ts';
 
 interface PublishOptions extends TargetOptions {
@@ -27,9 +29,6 @@ const publishedSchema = z.object({
   token: tokenSchema,
 });
 
-/** Limit for standard input: the hard limit of one message body, 1 MiB. */
-const maxInputBytes = 1024 * 1024;
-
 export function addPublish(program: Command, context: Context): void {
   const command = program
     .command('publish')
@@ -43,7 +42,11 @@ export function addPublish(program: Command, context: Context): void {
         .argParser(addHeader)
         .default({}, 'none'),
     )
-    .option('--idempotency-key <key>', 'makes retries safe: with the same key, the message is stored once')
+    .option(
+      '--idempotency-key <key>',
+      'makes retries safe: with the same key, the message is stored once',
+      parseIdempotencyKey,
+    )
     .option('--acks <count>', 'wait until this many nodes have the message on disk', wholeNumber(1, limits.acks))
     .option('--timeout <ms>', 'longest wait for --acks, in milliseconds', wholeNumber(0, limits.waitMs))
     .option('--json', 'print the whole response')
@@ -57,16 +60,16 @@ Examples:
   addTargetOptions(command);
   command.action(async (topic: string, text: string, options: PublishOptions) => {
     requireTopicName(topic);
-    const body = text === '-' ? await readText(context.stdin) : text;
+    const body = text === '-' ? await readBody('-', context) : text;
     const client = new GatewayClient(await findTarget(context, options));
     const { contentType, key, header } = options;
     const published = await client.post(
       publishedSchema,
       `/mobile/v1/topics/${topicSegment(topic)}/messages${queryOf(options)}`,
       { body, contentType, key, headers: header },
-      options.idempotencyKey === undefined ? {} : { 'idempotency-key': options.idempotencyKey },
+      options.idempotencyKey === undefined ? {} : { 'idempotency-key': headerValueOf(options.idempotencyKey) },
     );
-    context.stdout.write(options.json === true ? `${JSON.stringify(published)}\n` : `${published.id}\n`);
+    context.stdout.write(options.json === true ? `${printableJson(published)}\n` : `${published.id}\n`);
     const { acks = 1 } = options;
     if (published.heldBy < acks) {
       throw new CommandError(
@@ -89,18 +92,13 @@ function addHeader(text: string, headers: Readonly<Record<string, string>>): Rec
   return { ...headers, [name]: value };
 }
 
-async function readText(input: AsyncIterable<Uint8Array>): Promise<string> {
-  const chunks: Uint8Array[] = [];
-  let size = 0;
-  for await (const chunk of input) {
-    chunks.push(chunk);
-    size += chunk.length;
-    if (size > maxInputBytes)
-      throw new CommandError(`standard input is too long for a message: more than ${maxInputBytes} bytes.`);
-  }
-  try {
-    return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(Buffer.concat(chunks));
-  } catch {
-    throw new CommandError('standard input is not UTF-8 text; encode it first, for example with base64.');
-  }
+/** A header cannot carry control characters, and loses the spaces at its ends, which would make different keys equal. */
+function parseIdempotencyKey(text: string): string {
+  if (!/\p{Cc}|^ | $/u.test(text)) return text;
+  throw new InvalidArgumentError('Expected no control characters, and no space at the start or end.');
+}
+
+/** `fetch` sends one byte for each character of a header, and the API reads these bytes as UTF-8. */
+function headerValueOf(text: string): string {
+  return Buffer.from(text).toString('latin1');
 }

@@ -5,11 +5,10 @@ import { CommandError } from '../command-error.ts';
 import type { Context } from '../context.ts';
 import { exitCodes, type SetExitCode } from '../exit-codes.ts';
 import { GatewayClient } from '../gateway-client.ts';
-
 import { addTargetOptions, findTarget, type TargetOptions } from '../target.ts';
 import { confirm } from '../terminal/confirm.ts';
 import { painter } from '../terminal/paint.ts';
-import { printable } from '../terminal/printable.ts';
+import { printableJson, printableLine } from '../terminal/printable.ts';
 import { table } from '../terminal/table.ts';
 
 interface RepairOptions extends TargetOptions {
@@ -73,7 +72,7 @@ Examples:
       return (await client.graphql(responseSchema, mutation, { node, origin, from, adopt, dryRun: isDry })).repair;
     };
     const print = (report: RepairReport): void => {
-      context.stdout.write(`${json ? JSON.stringify(report) : describe(report, adopt, context)}\n`);
+      context.stdout.write(`${json ? printableJson(report) : describe(report, adopt, context)}\n`);
       setExitCode(isSound(report) ? exitCodes.ok : exitCodes.failed);
     };
     if (yes || dryRun) return print(await call(dryRun));
@@ -147,7 +146,7 @@ function describeLeft({ origin, left, damaged, mended }: OriginRepair): string[]
     `${origin}:`,
     ...left.map(
       ({ firstSeq, endSeq, damage, why }) =>
-        `  ${entries(firstSeq, endSeq - 1)}: ${printable(damage)} ${printable(why)}`,
+        `  ${entries(firstSeq, endSeq - 1)}: ${printableLine(damage)} ${printableLine(why)}`,
     ),
     ...(hidden > 0 ? [`  and ${hidden} more`] : []),
   ];
@@ -179,8 +178,8 @@ function describeSetAside({ origin, setAside }: OriginRepair, node: string): str
   const hidden = endSeq - firstSeq - messages.length;
   return [
     '',
-    `${origin} now has the history of ${peer}. ${node} had different ${entries(firstSeq, endSeq - 1)}; they are kept in its data folder, in ${printable(folder)}:`,
-    ...messages.map(({ seq, id, topic, author }) => `  ${seq}  ${id}  ${topic}  ${printable(author)}`),
+    `${origin} now has the history of ${peer}. ${node} had different ${entries(firstSeq, endSeq - 1)}; they are kept in its data folder, in ${printableLine(folder)}:`,
+    ...messages.map(({ seq, id, topic, author }) => `  ${seq}  ${id}  ${topic}  ${printableLine(author)}`),
     ...(hidden > 0 ? [`  and ${hidden} more`] : []),
   ];
 }

@@ -14,7 +14,7 @@ async function schema(args, options = {}) {
     if (method === 'DELETE') return response.writeHead(204).end();
     if (path === '/mobile/v1/schemas') return sendJson(response, 200, { items: [info] });
     if (method === 'GET') return sendJson(response, 200, order);
-    sendJson(response, 200, { ...info, heldBy: 2, token: 'AQ' });
+    sendJson(response, 200, { ...info, heldBy: 2, token: 'AQ', warnings: options.warnings });
   });
   const result = await runCommand(['schema', ...args, ...gateway.target], options);
   const requests = gateway.requests.map(({ method, path, body }) => [method, path, body]);
@@ -78,4 +78,27 @@ test('says how to set a schema that is not compatible', async () => {
   const { code, stderr } = await runCommand(['schema', 'set', 'a', '-', ...gateway.target], { stdin: ['true'] });
   assert.equal(code, 1);
   assert.match(stderr, /"minimum":2\. Add --force .*\[SCHEMA_INCOMPATIBLE\]/);
+});
+
+test('checks the same body that publish would send', async () => {
+  const body = '\ufeff{"crates": 4}\r\n';
+  const { requests } = await schema(['check', 'a', '-'], { stdin: [body] });
+  assert.deepEqual(requests[0][2], { body });
+});
+
+test('refuses a file whose values would change silently', async () => {
+  const mistakes = [
+    ['enum: [*.example.org]', /line 1, column 8: this alias has no anchor/],
+    ['{"type": "object",\n "type": "array"}', /line 2, column 2: Map keys must be unique/],
+  ];
+  for (const [text, message] of mistakes) {
+    const { code, stderr, requests } = await schema(['set', 'a', '-'], { stdin: [text] });
+    assert.deepEqual([code, requests], [1, []]);
+    assert.match(stderr, message);
+  }
+});
+
+test('prints the warnings about a schema', async () => {
+  const { code, stderr } = await schema(['set', 'a', '-'], { stdin: ['{}'], warnings: ['/a: unknown.'] });
+  assert.deepEqual([code, stderr], [0, 'grapevine: warning: /a: unknown.\n']);
 });

@@ -5,9 +5,9 @@ import { z } from 'zod';
 import type { Context } from '../context.ts';
 import { exitCodes } from '../exit-codes.ts';
 import { GatewayClient } from '../gateway-client.ts';
-import { parseJsonOrYaml, readTextFrom } from '../read-document.ts';
+import { readBody, readDocument } from '../read-document.ts';
 import { addTargetOptions, findTarget, type TargetOptions } from '../target.ts';
-import { printable } from '../terminal/printable.ts';
+import { printableJson, printableLine } from '../terminal/printable.ts';
 import { table } from '../terminal/table.ts';
 import { wholeNumber } from '../terminal/whole-number.ts';
 
@@ -22,7 +22,12 @@ interface SetOptions extends JsonOptions {
 
 const infoSchema = z.object({ pattern: z.string(), version: z.int(), author: z.string(), at: z.string() });
 const listSchema = z.object({ items: z.array(infoSchema) });
-const changedSchema = z.object({ pattern: z.string(), version: z.int(), heldBy: z.int() });
+const changedSchema = z.object({
+  pattern: z.string(),
+  version: z.int(),
+  heldBy: z.int(),
+  warnings: z.array(z.string()).default([]),
+});
 
 const patternHelp = 'a topic name, or a prefix followed by * (in quotes)';
 
@@ -43,7 +48,7 @@ function addSet(schema: Command, context: Context): void {
     .argument('<file>', 'a JSON Schema in JSON or YAML; - reads standard input')
     .option('--force', 'also set a schema that may reject messages which the current one accepts')
     .option('--acks <count>', 'wait until this many nodes have the schema on disk', wholeNumber(1, limits.acks))
-    .option('--json', 'print {"pattern", "version", "heldBy"}')
+    .option('--json', 'print {"pattern", "version", "heldBy", "warnings"}')
     .addHelpText(
       'after',
       `
@@ -55,18 +60,19 @@ Examples:
     );
   addTargetOptions(command);
   command.action(async (pattern: string, file: string, options: SetOptions) => {
-    const document = parseJsonOrYaml(await readTextFrom(file, context), file);
+    const document = await readDocument(file, context);
     const client = new GatewayClient(await findTarget(context, options));
     const query = new URLSearchParams();
     if (options.force === true) query.set('force', 'true');
     if (options.acks !== undefined) query.set('acks', String(options.acks));
-    const { token: _token, ...changed } = await client.put(
-      changedSchema.extend({ token: z.string() }),
+    const changed = await client.put(
+      changedSchema,
       `${pathOf(pattern)}${query.size === 0 ? '' : `?${query}`}`,
       document,
     );
+    for (const warning of changed.warnings) context.stderr.write(`grapevine: warning: ${printableLine(warning)}\n`);
     const text = `Version ${changed.version} of the schema for ${pattern} is on ${changed.heldBy === 1 ? 'one node' : `${changed.heldBy} nodes`}.`;
-    context.stdout.write(`${options.json === true ? JSON.stringify(changed) : text}\n`);
+    context.stdout.write(`${options.json === true ? printableJson(changed) : text}\n`);
   });
 }
 
@@ -79,9 +85,9 @@ function addList(schema: Command, context: Context): void {
   command.action(async (options: JsonOptions) => {
     const client = new GatewayClient(await findTarget(context, options));
     const { items } = await client.get(listSchema, '/mobile/v1/schemas');
-    if (options.json === true) return void context.stdout.write(`${JSON.stringify(items)}\n`);
+    if (options.json === true) return void context.stdout.write(`${printableJson(items)}\n`);
     if (items.length === 0) return void context.stdout.write('No topic has a schema.\n');
-    const rows = items.map(({ pattern, version, author, at }) => [pattern, String(version), printable(author), at]);
+    const rows = items.map(({ pattern, version, author, at }) => [pattern, String(version), author, at]);
     context.stdout.write(`${table([['pattern', 'version', 'set by', 'at'], ...rows], context.stdout.columns)}\n`);
   });
 }
@@ -96,7 +102,7 @@ function addGet(schema: Command, context: Context): void {
   command.action(async (pattern: string, options: TargetOptions) => {
     const client = new GatewayClient(await findTarget(context, options));
     const found = await client.get(z.unknown(), pathOf(pattern));
-    context.stdout.write(`${printable(JSON.stringify(found, undefined, 2))}\n`);
+    context.stdout.write(`${printableJson(found, 2)}\n`);
   });
 }
 
@@ -128,9 +134,9 @@ Example:
     );
   addTargetOptions(command);
   command.action(async (pattern: string, file: string, options: TargetOptions) => {
-    const text = await readTextFrom(file, context);
     // Only the names of YAML files tell them from text that is no message.
-    const body = /\.ya?ml$/i.test(file) ? JSON.stringify(parseJsonOrYaml(text, file)) : text;
+    const isYaml = /\.ya?ml$/i.test(file);
+    const body = isYaml ? JSON.stringify(await readDocument(file, context)) : await readBody(file, context);
     const client = new GatewayClient(await findTarget(context, options));
     const matched = await client.post(infoSchema, `${pathOf(pattern)}/check`, { body });
     context.stdout.write(`The message matches the schema for ${matched.pattern}, version ${matched.version}.\n`);

@@ -13,10 +13,9 @@ import { CommandError } from '../command-error.ts';
 import type { Context } from '../context.ts';
 import { exitCodes, type SetExitCode } from '../exit-codes.ts';
 import { GatewayClient } from '../gateway-client.ts';
-
 import { addTargetOptions, findTarget, type TargetOptions } from '../target.ts';
 import { type Painter, painter } from '../terminal/paint.ts';
-import { printable } from '../terminal/printable.ts';
+import { printableJson, printableLine } from '../terminal/printable.ts';
 import { table } from '../terminal/table.ts';
 import { type Snapshot, watch } from './status-watch.ts';
 
@@ -140,7 +139,7 @@ function snapshotOf(status: Status, paint: Painter, width: number | undefined): 
   return {
     headline: headline(status, paint),
     text: describe(status, paint, width),
-    json: JSON.stringify({ verdict, nodes, pairs, services }),
+    json: printableJson({ verdict, nodes, pairs, services }),
     exitCode: exitCodeByVerdict[verdict],
   };
 }
@@ -201,7 +200,7 @@ function describeTrouble({ name, state, reachable, trouble }: Status['nodes'][nu
   return [
     ...(trouble === null
       ? []
-      : [`${name} ${reachable ? 'accepts no messages' : 'did not respond'}: ${printable(trouble)}`]),
+      : [`${name} ${reachable ? 'accepts no messages' : 'did not respond'}: ${printableLine(trouble)}`]),
     ...(isLost ? [`if ${name} is gone for good, run: grapevine forget ${name}`] : []),
   ];
 }
@@ -223,7 +222,8 @@ function describeDamage({ name, quarantined, mendedViews, forks }: Status['nodes
 const certificateWarningMs = 14 * 86_400_000;
 
 function describeService({ kind, name, url, available, certificates }: Status['services'][number]): string[] {
-  const what = kind === 'gateway' ? `gateway ${printable(name)}` : `BFF ${printable(url)} (${printable(name)})`;
+  const what =
+    kind === 'gateway' ? `gateway ${printableLine(name)}` : `BFF ${printableLine(url)} (${printableLine(name)})`;
   const problem = kind === 'gateway' ? 'does not respond' : 'fails the health checks of a gateway';
   return [
     ...(available ? [] : [`${what} ${problem}`]),
@@ -231,7 +231,7 @@ function describeService({ kind, name, url, available, certificates }: Status['s
       const leftMs = Date.parse(expiresAt) - systemClock.wallMs();
       if (leftMs > certificateWarningMs) return [];
       const expiry = leftMs > 0 ? `expires at ${expiresAt}` : `has expired at ${expiresAt}, so others refuse it`;
-      return [`${what}: the certificate of ${printable(option)} ${expiry}`];
+      return [`${what}: the certificate of ${printableLine(option)} ${expiry}`];
     }),
   ];
 }
@@ -252,7 +252,7 @@ function describeVersions({ nodes, services }: Status): string[] {
     processes.set(release, [...(processes.get(release) ?? []), name]);
   }
   if (processes.size < 2) return [];
-  const rows = [...processes].sort().map(([release, names]) => `  ${printable(`${release}: ${names.join(', ')}`)}`);
+  const rows = [...processes].sort().map(([release, names]) => `  ${printableLine(`${release}: ${names.join(', ')}`)}`);
   return ['different versions are running:', ...rows];
 }
 

@@ -5,8 +5,8 @@ import { z } from 'zod';
 import { type Context, stopSignal } from '../context.ts';
 import { GatewayClient, isRetryable } from '../gateway-client.ts';
 import { addTargetOptions, findTarget, type TargetOptions } from '../target.ts';
-import { painter } from '../terminal/paint.ts';
-import { printable } from '../terminal/printable.ts';
+import { messageLine } from '../terminal/message-line.ts';
+import { printableJson, printableLine } from '../terminal/printable.ts';
 
 interface TailOptions extends TargetOptions {
   readonly since?: string;
@@ -68,7 +68,7 @@ Examples:
         if (stop.aborted) return;
         // A retry would be rejected as well.
         if (!isRetryable(error)) throw error;
-        context.stderr.write(`grapevine: lost the stream (${(error as Error).message}); reconnecting\n`);
+        context.stderr.write(`grapevine: lost the stream (${printableLine((error as Error).message)}); reconnecting\n`);
       }
       await delay(reconnectMs, undefined, { signal: stop }).catch(() => {});
     }
@@ -76,11 +76,10 @@ Examples:
 }
 
 function printerFor({ stdout }: Context, asJson: boolean): (event: TailEvent) => void {
-  const { dim } = painter(stdout);
   return ({ message, consistencyToken }) => {
     const text = asJson
-      ? JSON.stringify({ ...message, consistencyToken })
-      : `${dim(`${printable(message.createdAt)} ${printable(message.author)}`)}  ${printable(message.body)}`;
+      ? printableJson({ ...message, consistencyToken })
+      : messageLine([message.createdAt, message.author], message.body, stdout);
     stdout.write(`${text}\n`);
   };
 }

@@ -7,10 +7,9 @@ import { CommandError } from '../command-error.ts';
 import type { Context } from '../context.ts';
 import { exitCodes, type SetExitCode } from '../exit-codes.ts';
 import { GatewayClient } from '../gateway-client.ts';
-
 import { addTargetOptions, findTarget, type TargetOptions } from '../target.ts';
 import { painter } from '../terminal/paint.ts';
-import { printable } from '../terminal/printable.ts';
+import { printableJson, printableLine } from '../terminal/printable.ts';
 
 interface VerifyOptions extends TargetOptions {
   readonly json?: boolean;
@@ -64,7 +63,7 @@ Example:
     const { inclusionProof } = await client.graphql(responseSchema, query, { id });
     if (inclusionProof === null) throw new CommandError(`none of the replicas that responded has a message ${id}.`);
     const result = checkProof(inclusionProof, id);
-    context.stdout.write(options.json === true ? `${JSON.stringify(jsonOf(result))}\n` : describe(result, context));
+    context.stdout.write(options.json === true ? `${printableJson(jsonOf(result))}\n` : describe(result, context));
     setExitCode(result.valid ? exitCodes.ok : exitCodes.failed);
   });
 }
@@ -92,14 +91,14 @@ function describe(result: Result, { stdout }: Context): string {
   const isErased = result.valid && result.entry === undefined;
   for (const [step, meaning] of Object.entries(steps)) {
     if (!result.valid && result.step === step) {
-      lines.push(`${red('✘')} ${meaning}: ${printable(result.reason)}`, red(bold('not valid')));
+      lines.push(`${red('✘')} ${meaning}: ${printableLine(result.reason)}`, red(bold('not valid')));
       break;
     }
     if (!isErased || !aboutContent.has(step)) lines.push(`${green('✔')} ${meaning}`);
   }
   if (result.valid) {
     const { seq, origin, entry } = result;
-    const what = entry === undefined ? 'erased' : `by ${printable(entry.author)} in ${entry.topic}`;
+    const what = entry === undefined ? 'erased' : `by ${printableLine(entry.author)} in ${entry.topic}`;
     lines.push(`${green(bold('valid'))}: entry ${seq} of origin ${origin}, ${what}`);
   }
   return `${lines.join('\n')}\n`;

@@ -1,12 +1,14 @@
+import { printable } from './printable.ts';
+
 const gap = '  ';
 
 /**
  * Returns rows in aligned columns; the first row is the heading. Lines longer than `width` are truncated with an
  * ellipsis, so that a narrow terminal shows the first columns. Without a width, nothing is truncated. Each row takes one line,
- * whatever its cells contain.
+ * whatever its cells contain, and control characters are escaped.
  */
 export function table(cells: readonly (readonly string[])[], width: number | undefined): string {
-  const rows = cells.map((row) => row.map((cell) => cell.replace(/\s*\n\s*/g, ' ')));
+  const rows = cells.map((row) => row.map((cell) => printable(cell.replace(/\s*\n\s*/g, ' '))));
   const columns = Math.max(0, ...rows.map((row) => row.length));
   const widths = Array.from({ length: columns }, (_, column) =>
     Math.max(...rows.map((row) => row[column]?.length ?? 0)),

@@ -6,7 +6,7 @@ import type { Context } from '../../context.ts';
 import { exitCodes } from '../../exit-codes.ts';
 import { GatewayClient } from '../../gateway-client.ts';
 import { addTargetOptions, findTarget, type TargetOptions } from '../../target.ts';
-import { printable } from '../../terminal/printable.ts';
+import { printableJson, printableLine } from '../../terminal/printable.ts';
 import { table } from '../../terminal/table.ts';
 import { wholeNumber } from '../../terminal/whole-number.ts';
 import { groupHelp, pathOf, requireGroup } from './group.ts';
@@ -46,14 +46,13 @@ export function addDead(queue: Command, context: Context): void {
     const client = new GatewayClient(await findTarget(context, options));
     const query = options.limit === undefined ? '' : `?limit=${options.limit}`;
     const { items } = await client.get(pageSchema, `${pathOf(group)}/dead-letters${query}`);
-    if (options.json === true) return void context.stdout.write(`${JSON.stringify(items)}\n`);
+    if (options.json === true) return void context.stdout.write(`${printableJson(items)}\n`);
     if (items.length === 0) {
       await requireGroup(client, group);
       return void context.stdout.write('There are no dead letters.\n');
     }
     const rows = items.map(({ id, failedAt, attempts, reason, body }) => {
-      const text = printable(body.slice(0, shownBody).replaceAll('\n', ' '));
-      return [id, failedAt, String(attempts), printable(reason), text];
+      return [id, failedAt, String(attempts), reason, body.slice(0, shownBody)];
     });
     const heading = ['message', 'failed at', 'attempts', 'reason', 'body'];
     context.stdout.write(`${table([heading, ...rows], context.stdout.columns)}\n`);
@@ -85,7 +84,7 @@ Example:
       const news = refused.filter(({ id }) => !left.has(id));
       for (const { id, detail } of news) {
         left.add(id);
-        context.stderr.write(`${id} stays: ${printable(detail)}\n`);
+        context.stderr.write(`${id} stays: ${printableLine(detail)}\n`);
       }
       if (remaining > 0 && (redriven > 0 || news.length > 0)) continue;
       if (count === 0 && remaining === 0) {

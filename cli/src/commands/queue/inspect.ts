@@ -4,7 +4,7 @@ import { z } from 'zod';
 import type { Context } from '../../context.ts';
 import { GatewayClient } from '../../gateway-client.ts';
 import { addTargetOptions, findTarget, type TargetOptions } from '../../target.ts';
-import { printable } from '../../terminal/printable.ts';
+import { printableJson } from '../../terminal/printable.ts';
 import { table } from '../../terminal/table.ts';
 import { wholeNumber } from '../../terminal/whole-number.ts';
 import { allGroups, groupHelp, groupSchema, pathOf, requireGroup, settingsOf } from './group.ts';
@@ -47,7 +47,7 @@ Example:
   addTargetOptions(command);
   command.action(async (options: JsonOptions) => {
     const groups = await allGroups(new GatewayClient(await findTarget(context, options)));
-    if (options.json === true) return void context.stdout.write(`${JSON.stringify(groups)}\n`);
+    if (options.json === true) return void context.stdout.write(`${printableJson(groups)}\n`);
     if (groups.length === 0) return void context.stdout.write('There are no groups yet.\n');
     const rows = groups.map(({ name, depth, oldestAt, retrying, deadLetters, paused, owner }) => {
       const state = paused ? 'paused' : (owner ?? 'no node');
@@ -81,7 +81,7 @@ Examples:
     const client = new GatewayClient(await findTarget(context, options));
     const query = options.limit === undefined ? '' : `?limit=${options.limit}`;
     const report = await client.get(reportSchema, `${pathOf(group)}${query}`);
-    if (options.json === true) return void context.stdout.write(`${JSON.stringify(report)}\n`);
+    if (options.json === true) return void context.stdout.write(`${printableJson(report)}\n`);
     const { owner, depth, inFlight, retrying, deadLetters, unsettled } = report;
     // The messages of a topic without a group wait for the first worker of the group with its name.
     if (depth === 0) await requireGroup(client, group);
@@ -89,7 +89,7 @@ Examples:
     context.stdout.write(`${settingsOf(report)} · delivered by ${owner ?? 'no node'}\n${counts}\n`);
     if (unsettled.length === 0) return;
     const rows = unsettled.map(({ id, attempts, why, until, reason }) => {
-      return [id, String(attempts), why, until, printable(reason)];
+      return [id, String(attempts), why, until, reason];
     });
     const heading = ['message', 'failed', 'waits for', 'until', 'last reason'];
     context.stdout.write(`${table([heading, ...rows], context.stdout.columns)}\n`);
