@@ -5,10 +5,12 @@ import { after, test } from 'node:test';
 import { CertificateAuthority } from '@grapevine/test/fixtures/certificates.ts';
 import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
 import { RedisServer } from '@grapevine/test/fixtures/redis-server.ts';
+import { Relay } from '@grapevine/test/fixtures/relay.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { jobOf } from '../job.fixture.ts';
-import { connectToRedis } from './redis-connection.ts';
+import { RedisConnection } from './redis-connection.ts';
+import { RedisSource } from './redis-source.ts';
 import { RedisTarget } from './redis-target.ts';
 
 const resources = new AsyncDisposableStack();
@@ -76,10 +78,35 @@ test('a user with few permissions can copy messages; a lost connection is opened
 
 test('a server that does not respond is noticed', async () => {
   const redis = await startRedis();
-  const connection = await connectToRedis({ url: redis.url, key: 'orders' }, 50);
+  const connection = await RedisConnection.open({ url: redis.url, key: 'orders' }, 50);
   await redis.hang();
-  await assert.rejects(connection.ping(), /Expecting data/);
+  await assert.rejects(connection.send('PING'), /Expecting data/);
   redis.resume();
+});
+
+test('a route continues at the new primary when its server has become a replica', async () => {
+  const [before, after] = await Promise.all([startRedis(), startRedis()]);
+  await using relay = await Relay.start(before.port);
+  const target = await RedisTarget.open({ url: `redis://${relay.address}`, key: 'orders' });
+  resources.defer(() => target.close());
+  await before.ask(`REPLICAOF 127.0.0.1 ${after.port}`);
+  relay.targetPort = after.port;
+  await assert.rejects(target.store(jobOf('one'), []), /READONLY/);
+  await target.store(jobOf('one'), []);
+  assert.equal(await after.ask('XLEN orders'), ':1\r\n');
+});
+
+test('a full server can be read, and gets no more entries', async () => {
+  const redis = await startRedis();
+  const config = { url: redis.url, key: 'orders' };
+  const target = await RedisTarget.open(config);
+  resources.defer(() => target.close());
+  await target.store(jobOf('one'), []);
+  await redis.ask('CONFIG SET maxmemory 1');
+  await assert.rejects(target.store(jobOf('two'), []), /OOM/);
+  const source = await RedisSource.open(config, 'all');
+  resources.defer(() => source.close());
+  assert.equal((await source.next()).length, 1);
 });
 
 test('in cluster mode, a stream needs a key with braces', async () => {

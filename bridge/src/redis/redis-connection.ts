@@ -1,9 +1,7 @@
 import type { RedisStreamConfig } from '@grapevine/shared/config/schema.ts';
 import { redisFailure } from '@grapevine/shared/redis-failure.ts';
 import { redisOptions } from '@grapevine/shared/redis-server.ts';
-import { createClient, ErrorReply } from '@redis/client';
-
-export type RedisConnection = ReturnType<typeof createClient>;
+import { createClient, RESP_TYPES } from '@redis/client';
 
 const connectMs = 5_000;
 /** Interval of pings, in milliseconds. */
@@ -12,36 +10,73 @@ const usualPingMs = 5_000;
 const maxCommands = 1_000;
 /** Holds a random name for each Redis. A stream is another one after the data was lost, although its key is the same. */
 const nameKey = 'grapevine:bridge';
+const typeMapping = { [RESP_TYPES.BLOB_STRING]: Buffer };
 
-/**
- * Connects to Redis. Throws if it does not accept the connection. One that is lost later is not opened again, because passwords and
- * certificates may have changed. It is lost after three times `pingMs` without a response.
- */
-export async function connectToRedis(config: RedisStreamConfig, pingMs = usualPingMs): Promise<RedisConnection> {
-  const client = createClient(await redisOptions(config, { connectMs, pingMs, maxCommands }));
-  // Each command reports the error too.
-  client.on('error', () => undefined);
-  try {
-    await client.connect();
-  } catch (error) {
-    client.destroy();
-    throw explained(error, config);
+/** What is used of the library's client. */
+interface Client {
+  readonly isOpen: boolean;
+  sendCommand<Reply>(command: (string | Buffer)[], options: { typeMapping: typeof typeMapping }): Promise<Reply>;
+  destroy(): void;
+}
+
+/** One connection to the Redis server of a stream. It is not opened again, because the primary, passwords and certificates may have changed. */
+export class RedisConnection {
+  readonly config: RedisStreamConfig;
+  readonly #client: Client;
+  #failure: Error | undefined;
+
+  private constructor(config: RedisStreamConfig, client: Client) {
+    this.config = config;
+    this.#client = client;
   }
-  return client as RedisConnection;
+
+  /** Throws if Redis does not accept the connection. It is lost after three times `pingMs` without any traffic. */
+  static async open(config: RedisStreamConfig, pingMs = usualPingMs): Promise<RedisConnection> {
+    const client = createClient(await redisOptions(config, { connectMs, pingMs, maxCommands }));
+    // Each command reports the error too.
+    client.on('error', () => undefined);
+    const connection = new RedisConnection(config, client);
+    try {
+      await client.connect();
+    } catch (error) {
+      connection.close();
+      throw connection.#explained(error);
+    }
+    return connection;
+  }
+
+  get isOpen(): boolean {
+    return this.#client.isOpen;
+  }
+
+  /** Returns the reply to a command, with buffers for strings. The message of an error says why Redis cannot be used. */
+  async send<Reply>(...command: (string | Buffer)[]): Promise<Reply> {
+    try {
+      return await this.#client.sendCommand<Reply>(command, { typeMapping });
+    } catch (error) {
+      throw this.#failure ?? this.#explained(error);
+    }
+  }
+
+  /** Returns a name for the stream that no other one has. Writes only the first time, because a full server refuses writes. */
+  async place(): Promise<string> {
+    const read = () => this.send<Buffer | null>('GET', nameKey);
+    const create = () => this.send('SET', nameKey, crypto.randomUUID().slice(0, 13), 'NX');
+    return `redis:${(await read()) ?? (await create().then(read))}${placeSuffix(this.config)}`;
+  }
+
+  /** Commands in progress reject, with `failure` if there is one. Redis may still execute them. */
+  close(failure?: Error): void {
+    this.#failure ??= failure;
+    this.#client.destroy();
+  }
+
+  #explained(error: unknown): Error {
+    return new Error(redisFailure(error, this.config.url), { cause: error });
+  }
 }
 
-/** Returns a name for a stream that no other one has. */
-export async function placeOf(connection: RedisConnection, key: string): Promise<string> {
-  await connection.set(nameKey, crypto.randomUUID().slice(0, 13), { condition: 'NX' });
-  return `redis:${await connection.get(nameKey)}/${encodeURIComponent(key)}`;
-}
-
-/** Returns an error whose message says why Redis cannot be used. */
-export function explained(error: unknown, { url }: RedisStreamConfig): Error {
-  return new Error(redisFailure(error, url), { cause: error });
-}
-
-/** Whether Redis responded with an error that starts like this. */
-export function isReply(error: unknown, start: string): boolean {
-  return error instanceof ErrorReply && error.message.startsWith(start);
+/** How the place of a stream with this key ends, in any Redis. */
+export function placeSuffix({ key }: RedisStreamConfig): string {
+  return `/${encodeURIComponent(key)}`;
 }

@@ -1,110 +1,98 @@
-import { hash } from 'node:crypto';
 import type { RedisStreamConfig } from '@grapevine/shared/config/schema.ts';
-import { RESP_TYPES } from '@redis/client';
 import { maxBatch, type Position, type Source, type SourceMessage, type Start } from '../source.ts';
 import { contentOf } from './fields.ts';
-import { connectToRedis, explained, isReply, placeOf, type RedisConnection } from './redis-connection.ts';
+import { RedisConnection } from './redis-connection.ts';
+import { beginning, entriesAfter, idBefore, idsOf, markAt, orderOf } from './stream-entries.ts';
 
-/** Longest wait for a new entry, in milliseconds. */
-const waitMs = 5_000;
-const beginning = '0-0';
+/** Interval of pings, and longest wait for a new entry, in milliseconds. */
+const usualWaitMs = 5_000;
 /**
- * How much of a stream is read again if its end is before a saved position, in milliseconds: more than clocks differ. The copies of earlier
+ * How much of a stream is read again if it has lost its last entries, in milliseconds: more than clocks differ. The copies of earlier
  * entries may have expired, so that they would be stored twice.
  */
 const rereadMs = 60_000;
 
-/** Entries of a stream, each with its id and its fields. */
-type Entries = readonly (readonly [Buffer, readonly Buffer[]])[];
+type Beginning = Pick<Source, 'start' | 'isRenumbered'>;
 
 /** Reads a stream of Redis in order. */
 export class RedisSource implements Source {
   readonly place: string;
   readonly start: Position;
-  readonly isRenumbered = false;
-  readonly #config: RedisStreamConfig;
+  readonly isRenumbered: boolean;
   readonly #connection: RedisConnection;
-  #last: string;
+  readonly #waitMs: number;
+  #last: Position;
 
-  private constructor(place: string, start: string, config: RedisStreamConfig, connection: RedisConnection) {
+  private constructor(connection: RedisConnection, waitMs: number, place: string, { start, isRenumbered }: Beginning) {
     this.place = place;
-    this.start = { position: start };
+    this.start = start;
+    this.isRenumbered = isRenumbered;
     this.#last = start;
-    this.#config = config;
     this.#connection = connection;
+    this.#waitMs = waitMs;
   }
 
   /** The stream need not exist yet. */
-  static async open(config: RedisStreamConfig, start: Start): Promise<RedisSource> {
-    const connection = await connectToRedis(config);
+  static async open(config: RedisStreamConfig, start: Start, waitMs = usualWaitMs): Promise<RedisSource> {
+    const connection = await RedisConnection.open(config, waitMs);
     try {
-      const { key } = config;
-      const place = await placeOf(connection, key);
-      return new RedisSource(place, await positionOf(start, place, key, connection), config, connection);
+      const place = await connection.place();
+      return new RedisSource(connection, waitMs, place, await beginningOf(connection, place, start));
     } catch (error) {
-      connection.destroy();
-      throw explained(error, config);
+      connection.close();
+      throw error;
     }
   }
 
   async next(): Promise<readonly SourceMessage[]> {
-    const { key } = this.#config;
-    const messages = (await this.#read(key)).map(([id, fields]) => ({
-      position: String(id),
-      mark: hash('sha256', Buffer.concat(fields)).slice(0, 16),
-      subject: key,
-      ...contentOf(fields),
-    }));
-    this.#last = messages.at(-1)?.position ?? this.#last;
-    return messages;
-  }
-
-  async #read(key: string): Promise<Entries> {
-    const command = ['XREAD', 'COUNT', `${maxBatch}`, 'BLOCK', `${waitMs}`, 'STREAMS', key, this.#last];
-    const typeMapping = { [RESP_TYPES.BLOB_STRING]: Buffer };
-    try {
-      const reply = await this.#connection.sendCommand<readonly (readonly [Buffer, Entries])[] | null>(command, {
-        typeMapping,
-      });
-      return reply?.[0]?.[1] ?? [];
-    } catch (error) {
-      throw explained(error, this.#config);
-    }
+    const connection = this.#connection;
+    const entries = await entriesAfter(connection, this.#last.position, maxBatch, this.#waitMs);
+    // After the read, because the stream can be replaced while it waits.
+    const [place, isLost] = await Promise.all([connection.place(), hasLost(connection, this.#last)]);
+    if (place !== this.place || isLost) throw new Error('The stream was replaced, or has lost entries.');
+    const { position, mark } = entries.at(-1) ?? this.#last;
+    this.#last = { position, mark };
+    return entries.map(({ fields, ...at }) => ({ ...at, subject: connection.config.key, ...contentOf(fields) }));
   }
 
   async close(): Promise<void> {
-    this.#connection.destroy();
+    this.#connection.close();
   }
 }
 
-/** Returns the position before the first entry. It is never after the last one: that would look as if the stream had lost entries. */
-async function positionOf(start: Start, place: string, key: string, connection: RedisConnection): Promise<string> {
-  if (start === 'all') return beginning;
-  const last = await lastIdOf(key, connection);
-  if (start === 'new') return last;
-  if (start instanceof Date) {
-    // The last id that an entry with an earlier time can have.
-    const before = `${Math.max(0, start.getTime() - 1)}-18446744073709551615`;
-    return orderOf(before) < orderOf(last) ? before : last;
-  }
-  if (start.place !== place) return beginning;
-  if (orderOf(last) >= orderOf(start.position)) return start.position;
+/** The position is never after the last entry: that would look as if the stream had lost entries. */
+async function beginningOf(connection: RedisConnection, place: string, start: Start): Promise<Beginning> {
+  const after = async (position: string): Promise<Beginning> => ({
+    start: { position, mark: await markAt(connection, position) },
+    isRenumbered: false,
+  });
+  if (start === 'all') return after(beginning);
+  const { last } = await idsOf(connection);
+  const notAfterLast = (id: string): string => (orderOf(id) < orderOf(last) ? id : last);
+  if (start === 'new') return after(last);
+  if (start instanceof Date) return after(notAfterLast(idBefore(start.getTime())));
+  const renumbered = { start: { position: beginning }, isRenumbered: true };
+  if (start.place !== place) return renumbered;
+  const { position, mark } = start;
+  if (!(await hasLost(connection, start)))
+    return mark === undefined ? after(position) : { start: { position, mark }, isRenumbered: false };
+  if (!isTime(position) || (await markAt(connection, position)) !== undefined) return renumbered;
   // It was deleted or restored, or a replica without the last entries took over. There can already be new entries with earlier ids.
-  return `${Math.max(0, Number.parseInt(last, 10) - rereadMs)}-0`;
+  return after(idBefore(Number.parseInt(notAfterLast(position), 10) - rereadMs));
 }
 
-/** Returns the last id that the stream has ever had. */
-async function lastIdOf(key: string, connection: RedisConnection): Promise<string> {
-  try {
-    return (await connection.xInfoStream(key))['last-generated-id'];
-  } catch (error) {
-    if (isReply(error, 'ERR no such key')) return beginning;
-    throw error;
-  }
+/** Whether the stream no longer continues from a position. Trimming it or deleting single entries changes nothing about that. */
+async function hasLost(connection: RedisConnection, { position, mark }: Position): Promise<boolean> {
+  if (position === beginning) return false;
+  const found = await markAt(connection, position);
+  if (found !== undefined) return mark !== undefined && found !== mark;
+  const { last, first = last, deleted = last } = await idsOf(connection);
+  const order = orderOf(position);
+  if (orderOf(last) < order) return true;
+  return mark !== undefined && orderOf(first) < order && orderOf(deleted) < order;
 }
 
-/** Returns a number that is higher for later ids. They consist of two numbers of 64 bits, `milliseconds-counter`. */
-function orderOf(id: string): bigint {
-  const [milliseconds = '', counter = ''] = id.split('-');
-  return (BigInt(milliseconds) << 64n) + BigInt(counter);
+/** Whether an id looks like those that Redis makes from its clock, which do not come again. Producers can also number entries themselves. */
+function isTime(id: string): boolean {
+  return /^\d{13}-/.test(id);
 }

@@ -1,44 +1,55 @@
 import type { Job } from '@grapevine/client/connect.ts';
 import type { RedisStreamConfig } from '@grapevine/shared/config/schema.ts';
 import { headersOfCopy } from '../copied-headers.ts';
-import { copyIdOf, maxIds } from '../copy-id.ts';
+import { copyIdOf, digestOf, maxIds, repeatMs } from '../copy-id.ts';
 import { bodyOf } from '../message-body.ts';
 import type { Target } from '../target.ts';
 import { bodyField } from './fields.ts';
-import { connectToRedis, explained, placeOf, type RedisConnection } from './redis-connection.ts';
+import { placeSuffix, RedisConnection } from './redis-connection.ts';
 
 /**
- * Adds an entry and remembers the id of its message in one step, or does nothing if Redis has the id. KEYS: the stream, and the ids by the
- * time of their entries. ARGV: the id, how many ids to keep, and the fields.
+ * Adds an entry and remembers its message in one step, or does nothing if Redis has a copy. KEYS: the stream, and the names of the copies by
+ * the time of their entries. ARGV: two names of the message, each with the earliest time at which a copy counts; how many names to keep; the fields.
+ *
+ * Redis does not undo a script that fails. The first ZADD changes nothing: it fails before the entry is added if the last one would fail.
  */
 const addOnce = `
-if redis.call('ZSCORE', KEYS[2], ARGV[1]) then return end
-local entry = redis.call('XADD', KEYS[1], '*', unpack(ARGV, 3))
-redis.call('ZADD', KEYS[2], string.match(entry, '%d+'), ARGV[1])
-redis.call('ZREMRANGEBYRANK', KEYS[2], 0, -1 - ARGV[2])`;
+for i = 1, 3, 2 do
+  local copied = redis.call('ZSCORE', KEYS[2], ARGV[i])
+  if copied and tonumber(copied) >= tonumber(ARGV[i + 1]) then return end
+end
+redis.call('ZADD', KEYS[2], 'XX', 0, '')
+redis.call('ZREMRANGEBYRANK', KEYS[2], 0, -ARGV[5])
+local entry = redis.call('XADD', KEYS[1], '*', unpack(ARGV, 6))
+-- The clock of Redis may be behind.
+local time = math.max(string.match(entry, '%d+'), ARGV[2])
+redis.call('ZADD', KEYS[2], time, ARGV[1], time, ARGV[3])`;
 
-interface Opened {
-  readonly connection: RedisConnection;
-  readonly place: string;
-}
+/** Longest wait for a reply, in milliseconds. The connection's own limit does not end it while other messages are being sent. */
+const usualReplyMs = 15_000;
 
-/** Copies messages to a stream of Redis. Connects again when it is needed after a loss. */
+/** Copies messages to a stream of Redis. Connects again after any error: the server may have become a replica, for example. */
 export class RedisTarget implements Target {
-  readonly #config: RedisStreamConfig;
-  #opened: Opened;
-  #opening: Promise<Opened> | undefined;
+  readonly #replyMs: number;
+  #connection: RedisConnection;
+  #opening: Promise<RedisConnection> | undefined;
 
-  private constructor(config: RedisStreamConfig, opened: Opened) {
-    this.#config = config;
-    this.#opened = opened;
+  private constructor(connection: RedisConnection, replyMs: number) {
+    this.#connection = connection;
+    this.#replyMs = replyMs;
   }
 
-  static async open(config: RedisStreamConfig): Promise<RedisTarget> {
-    return new RedisTarget(config, await connect(config));
+  static async open(config: RedisStreamConfig, replyMs = usualReplyMs): Promise<RedisTarget> {
+    const target = new RedisTarget(await RedisConnection.open(config), replyMs);
+    // Redis accepts connections that it does not serve.
+    await target.#use((connection) => connection.place());
+    return target;
   }
 
   async isAmong(places: readonly string[]): Promise<boolean> {
-    return places.includes(this.#opened.place);
+    const suffix = placeSuffix(this.#connection.config);
+    if (!places.some((place) => place.endsWith(suffix))) return false;
+    return places.includes(await this.#use((connection) => connection.place()));
   }
 
   async store(message: Job, path: readonly string[]): Promise<void> {
@@ -48,39 +59,55 @@ export class RedisTarget implements Target {
       bodyField,
       typeof body === 'string' ? body : Buffer.from(body),
     ];
-    const { key } = this.#config;
-    const connection = await this.#connected();
-    try {
-      await connection.eval(addOnce, {
-        keys: [key, `${key}:copied`],
-        arguments: [copyIdOf(message, path), String(maxIds), ...fields],
-      });
-    } catch (error) {
-      throw explained(error, this.#config);
-    }
+    const { key } = this.#connection.config;
+    const values = [...namesOf(message, path).flat().map(String), String(2 * maxIds), ...fields];
+    await this.#use((connection) => connection.send('EVAL', addOnce, '2', key, `${key}:copied`, ...values));
   }
 
   async close(): Promise<void> {
-    this.#opened.connection.destroy();
+    await this.#opening?.catch(() => undefined);
+    this.#connection.close();
+  }
+
+  async #use<Result>(run: (connection: RedisConnection) => Promise<Result>): Promise<Result> {
+    const connection = await this.#connected();
+    const giveUp = (): void => connection.close(new Error(`Redis did not respond within ${this.#replyMs} ms`));
+    const timer = setTimeout(giveUp, this.#replyMs);
+    try {
+      return await run(connection);
+    } catch (error) {
+      connection.close(error instanceof Error ? error : undefined);
+      throw error;
+    } finally {
+      clearTimeout(timer);
+    }
   }
 
   async #connected(): Promise<RedisConnection> {
-    if (!this.#opened.connection.isOpen) {
-      this.#opening ??= connect(this.#config).finally(() => {
+    if (!this.#connection.isOpen) {
+      this.#opening ??= RedisConnection.open(this.#connection.config).finally(() => {
         this.#opening = undefined;
       });
-      this.#opened = await this.#opening;
+      this.#connection = await this.#opening;
     }
-    return this.#opened.connection;
+    return this.#connection;
   }
 }
 
-async function connect(config: RedisStreamConfig): Promise<Opened> {
-  const connection = await connectToRedis(config);
-  try {
-    return { connection, place: await placeOf(connection, config.key) };
-  } catch (error) {
-    connection.destroy();
-    throw explained(error, config);
-  }
+/**
+ * Returns the names of a message for `addOnce`. A copy from before its time stands for it only if the publish was a repetition. Otherwise, the copy
+ * belongs to an earlier message with the idempotency key, which has been erased since.
+ */
+function namesOf(message: Job, path: readonly string[]): (readonly [name: string, earliestMs: number])[] {
+  const id = copyIdOf(message, path);
+  if (message.idempotencyKey === undefined)
+    return [
+      [id, 0],
+      [id, 0],
+    ];
+  const createdMs = message.createdAt.getTime();
+  return [
+    [id, createdMs],
+    [`${id} ${digestOf(message)}`, createdMs - repeatMs],
+  ];
 }
