@@ -121,6 +121,7 @@ export const changedSchemaSchema = z.object({
   /** Nodes that have the change on disk. */
   heldBy: z.int().min(1),
   token: tokenSchema,
+  warnings: z.array(z.string()).describe('Keywords and formats that check nothing because they are unknown.'),
 });
 
 /** The state of a group of workers. */

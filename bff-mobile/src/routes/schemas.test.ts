@@ -29,3 +29,13 @@ test('schemas work while some nodes are of a release without them', async () => 
     await mobile.stop();
   }
 });
+
+test('setting a schema returns its warnings', async () => {
+  const mobile = await startMobile();
+  try {
+    const response = await mobile.call('/schemas/a', { ...post({ format: 'cuid' }), method: 'PUT' });
+    assert.deepEqual((await response.json()).warnings, ['/format: the format "cuid" is unknown and checks nothing.']);
+  } finally {
+    await mobile.stop();
+  }
+});

@@ -82,12 +82,14 @@ async function putSchema(
   const query = parseInput(setSchemaQuerySchema, request.query, 'query');
   const joined = tokenJoiner(request);
   const schema = parseInput(jsonSchemaSchema, await readJson(request, response), 'schema');
-  const { version, heldBy, token } = await client.setSchema(
+  const { version, heldBy, token, warnings } = await client.setSchema(
     caller,
     { pattern, schema, ...query },
     requiredConsistency(request),
   );
-  const changed = { pattern, version, heldBy, token: joined(token) } satisfies z.output<typeof changedSchemaSchema>;
+  const changed = { pattern, version, heldBy, token: joined(token), warnings } satisfies z.output<
+    typeof changedSchemaSchema
+  >;
   response.set(consistencyHeader, changed.token).json(changed);
 }
 

@@ -32,6 +32,7 @@ interface SetSchemaPayload {
   readonly version: number;
   readonly heldBy: number;
   readonly consistencyToken: string;
+  readonly warnings: readonly string[];
 }
 
 const SetSchemaPayloadType = builder.objectRef<SetSchemaPayload>('SetMessageSchemaPayload').implement({
@@ -39,6 +40,9 @@ const SetSchemaPayloadType = builder.objectRef<SetSchemaPayload>('SetMessageSche
     version: t.exposeInt('version'),
     heldBy: t.exposeInt('heldBy', { description: 'Number of nodes that have the change on disk.' }),
     consistencyToken: t.exposeString('consistencyToken', { description: 'Reads that send it see the change.' }),
+    warnings: t.exposeStringList('warnings', {
+      description: 'Keywords and formats that check nothing because they are unknown.',
+    }),
   }),
 });
 
