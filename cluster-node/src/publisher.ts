@@ -163,13 +163,7 @@ export class Publisher {
 
   #draftOf(author: string, message: Draft): EntryDraft {
     const body = Buffer.from(message.body);
-    const { maxBodyBytes } = this.#parts;
-    if (body.length > maxBodyBytes) {
-      throw new GrapevineError(
-        'PAYLOAD_TOO_LARGE',
-        `body: found ${body.length} bytes of UTF-8, expected at most ${maxBodyBytes}.`,
-      );
-    }
+    requireBodySize(body.length, this.#parts.maxBodyBytes);
     this.#parts.requireMatch?.(message);
     const { topic, contentType, headers, key, idempotencyKey } = message;
     let draft: EntryDraft = { topic, author, contentType, headers, body };
@@ -332,4 +326,13 @@ function rejection({ why, reason }: Extract<Outcome, { type: 'rejected' }>): Gra
     case 'superseded':
       return new GrapevineError('UNAVAILABLE', `This node no longer accepts writes: ${reason}.`, retry);
   }
+}
+
+/** Throws `PAYLOAD_TOO_LARGE` for a body of more than `maxBodyBytes`. */
+export function requireBodySize(bytes: number, maxBodyBytes: number): void {
+  if (bytes <= maxBodyBytes) return;
+  throw new GrapevineError(
+    'PAYLOAD_TOO_LARGE',
+    `body: found ${bytes} bytes of UTF-8, expected at most ${maxBodyBytes}.`,
+  );
 }

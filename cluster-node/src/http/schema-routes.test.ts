@@ -104,3 +104,9 @@ test('warns of unknown keywords, also if the schema is the current one', async (
     assert.deepEqual(body.warnings, ['/requird: the keyword "requird" is unknown and checks nothing.']);
   }
 });
+
+test('a body that is too large to publish does not pass the check', async () => {
+  await using node = await startWith({ a: true });
+  const body = JSON.stringify('é'.repeat(128 * 1024));
+  assert.equal(codeOf(await node.post(path('a', '/check'), { body })), 'PAYLOAD_TOO_LARGE');
+});

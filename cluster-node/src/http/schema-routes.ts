@@ -14,26 +14,30 @@ import { hlcToHex } from '@grapevine/shared/log/hlc.ts';
 import { type Request, type RequestHandler, Router } from 'express';
 import { z } from 'zod';
 import type { NodeService } from '../node-service.ts';
+import { requireBodySize } from '../publisher.ts';
 import type { SchemaVersion } from '../views/topic-schemas.ts';
 import { allow, identityOf } from './authorize.ts';
 import { awaitConsistency } from './consistency.ts';
+import { maxRequestBytes } from './messages-routes.ts';
 import { consistencyParameters, parseQuery } from './query.ts';
 import { readJson } from './read-json.ts';
 import { pathParameter, resource, sendJson } from './routing.ts';
 
 /** A schema with all characters escaped or of three bytes, and the other fields. */
-const maxRequestBytes = 6 * schemaLimits.length + 4_096;
+const maxSetBytes = 6 * schemaLimits.length + 4_096;
 const readQuery = z.strictObject(consistencyParameters);
 
-/** `/v1/schemas`: the schemas of messages. `maxBodyBytes` is the largest request to check a message. */
+/** `/v1/schemas`: the schemas of messages. `maxBodyBytes` is the largest body of a message. */
 export function schemaRoutes(service: NodeService, maxBodyBytes: number): Router {
   const router = Router();
   resource(router, '/v1/schemas', {
     get: [listSchemas(service)],
-    post: [allow('cluster:admin'), ...readJson(maxRequestBytes), setSchema(service)],
+    post: [allow('cluster:admin'), ...readJson(maxSetBytes), setSchema(service)],
   });
   resource(router, '/v1/schemas/:pattern', { get: [readSchema(service)] });
-  resource(router, '/v1/schemas/:pattern/check', { post: [...readJson(maxBodyBytes), checkBody(service)] });
+  resource(router, '/v1/schemas/:pattern/check', {
+    post: [...readJson(maxRequestBytes(maxBodyBytes)), checkBody(service, maxBodyBytes)],
+  });
   return router;
 }
 
@@ -62,10 +66,11 @@ function setSchema(service: NodeService): RequestHandler {
   };
 }
 
-function checkBody(service: NodeService): RequestHandler {
+function checkBody(service: NodeService, maxBodyBytes: number): RequestHandler {
   return async (request, response) => {
     const { body } = parseInput(checkBodyRequestSchema, request.body, 'request');
     const found = requireSchema(service, request);
+    requireBodySize(Buffer.byteLength(body), maxBodyBytes);
     await service.schemas.loading;
     service.schemas.requireMatchWith(found, body);
     sendJson(response, 200, infoOf(found));

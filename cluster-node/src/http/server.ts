@@ -34,7 +34,7 @@ import {
 } from './http-metrics.ts';
 import { logRoutes } from './log-routes.ts';
 import { membersRoutes } from './members-routes.ts';
-import { maxRequestBytes, messagesRoutes } from './messages-routes.ts';
+import { messagesRoutes } from './messages-routes.ts';
 import { OlderBffs, watchBffs } from './older-bffs.ts';
 import type { PeerAccess } from './peer-client.ts';
 import { handlePosts, maxPlainBytes, type PlainPostsOptions } from './plain-posts.ts';
@@ -144,7 +144,7 @@ function nodeApp(options: Parts, streams: Streams): Express {
   app.use('/v1', authenticate(options.verifier), watchBffs(olderBffs));
   app.use(messagesRoutes(options));
   app.use(erasureRoutes(service));
-  app.use(schemaRoutes(service, maxRequestBytes(options.maxBodyBytes)));
+  app.use(schemaRoutes(service, options.maxBodyBytes));
   if (options.queues !== undefined && workers !== undefined)
     app.use(voteRoutes(options.queues), queueRoutes(options.queues, workers));
   app.use(topicsRoutes(service, olderBffs));
