@@ -3,8 +3,8 @@ import type { Job } from '@grapevine/client/connect.ts';
 import { idOfRun } from '@grapevine/shared/contracts/queue-headers.ts';
 
 /**
- * Copy ids that a target remembers. Messages that were stored without being settled are among the last ones: a lease ends after 30 s, so these
- * are enough for 5,000 messages per second.
+ * Copy ids that a target remembers. Messages that were stored without being settled are among the last ones: a lease ends after 10 s, so these
+ * are enough for 15,000 messages per second.
  */
 export const maxIds = 200_000;
 
