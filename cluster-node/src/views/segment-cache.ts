@@ -12,7 +12,7 @@ import type { StoredEntry } from './stored-entry.ts';
 /** Maximum size of the cache in bytes. It is meant for the pages being read, not for a share of the data. */
 const maxCachedBytes = 8 * 1024 * 1024;
 /** Approximate memory of the objects that describe a segment, and each of its records. */
-const overheadBytes = { segment: 2_000, record: 200 };
+export const overheadBytes = { segment: 2_000, record: 200 };
 
 interface CachedSegment {
   readonly segment: Segment;
