@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { cpSync, mkdtempSync, rmSync } from 'node:fs';
+import { cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
@@ -62,4 +62,10 @@ test('a copy of a data folder gets a new origin once, and the original keeps its
   const next = start(copy);
   assert.notEqual(next, origin);
   assert.equal(start(copy), next);
+});
+
+test('the keys of origins are kept out of git', () => {
+  const folder = mkdtempSync(join(root, 'git-'));
+  open(folder, wallMs);
+  assert.match(readFileSync(join(folder, '.gitignore'), 'utf8'), /^\*$/m);
 });

@@ -1,4 +1,5 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { ignoreInGit } from '@grapevine/shared/ignore-in-git.ts';
 import type { HeadSigner, SignedHead } from '@grapevine/shared/log/head.ts';
 import { hlcMs, isFarAhead } from '@grapevine/shared/log/hlc.ts';
 import type { Logger } from 'pino';
@@ -32,6 +33,12 @@ export function openOwnOrigin(
   }: { readonly heads: readonly SignedHead[]; readonly wallMs: number; readonly logger: Logger },
 ): OwnOrigin {
   const signer = signerFromKey(readOrCreateOriginKey(dataDir));
+  try {
+    ignoreInGit(dataDir, ['/origin.key', '/retired-*.key']);
+  } catch (error) {
+    // A node starts on a full disk too.
+    logger.warn({ err: error }, 'cannot write the .gitignore of the data folder');
+  }
   const keepsOrigin = countRetiredKeys(dataDir) >= maxAbandonedOrigins;
   const { origin } = signer;
   const last = heads.find((head) => head.origin === origin)?.hlc ?? 0n;
