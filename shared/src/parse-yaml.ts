@@ -10,7 +10,7 @@ export interface YamlProblem extends Position {
 }
 
 export interface ParsedYaml {
-  /** Use it only if there are no problems. */
+  /** With problems, the parser's best guess, or undefined. */
   readonly value: unknown;
   readonly problems: readonly YamlProblem[];
   readonly document: Document;
@@ -54,7 +54,7 @@ export function parseYaml(text: string): ParsedYaml {
   let value: unknown;
   try {
     if (mistakes.length === 0) mistakes.push(...mistakesIn(document, text));
-    if (mistakes.length === 0 || document.errors.length > 0) value = document.toJS();
+    value = document.toJS();
   } catch (error) {
     // Aliases that expand to too much, or a merge of something that is no map.
     if (mistakes.length === 0) mistakes.push({ offset: 0, message: (error as Error).message });
