@@ -3,6 +3,7 @@ import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import { encodeStoredSegment } from '../store/archived-segment.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import { segmentAt } from '../store/stored-log.ts';
+import { overheadBytes } from '../views/segment-cache.ts';
 import { type CompleteEntry, isComplete, type StoredEntry } from '../views/stored-entry.ts';
 import type { ArchivedRecord } from '../wire/archived-record.ts';
 import type { Segment } from '../wire/segment.ts';
@@ -190,11 +191,12 @@ export class ArchiveReader implements Bodies {
     const found = await this.#parts.archive.get(name);
     if (found === undefined) throw archiveFailure(`it has no object ${name}`);
     this.counts.objects += 1;
-    const { length } = found.bytes;
-    this.counts.bytes += length;
+    this.counts.bytes += found.bytes.length;
     const segments = decodeObject(name, found);
-    this.#cached.set(name, { segments, bytes: length });
-    this.#cachedBytes += length;
+    let bytes = found.bytes.buffer.byteLength;
+    for (const { records } of segments.values()) bytes += overheadBytes.segment + records.length * overheadBytes.record;
+    this.#cached.set(name, { segments, bytes });
+    this.#cachedBytes += bytes;
     for (const [oldest, { bytes: size }] of this.#cached) {
       if (this.#cachedBytes <= maxCachedBytes || this.#cached.size === 1) break;
       this.#cached.delete(oldest);
