@@ -162,9 +162,10 @@ describe('a node', () => {
     await assert.rejects(publish({ messages: [good, { topic: 'a', body: 'x'.repeat(1_001) }] }), {
       code: 'PAYLOAD_TOO_LARGE',
     });
-    await assert.rejects(publish({ messages: [good, { topic: 'a', body: 'x', key: '€'.repeat(200) }] }), {
-      code: 'INVALID_ARGUMENT',
-    });
+    // The API's schema would refuse this key before the node sees it.
+    const request = publishRequestSchema.parse({ messages: [good, good] });
+    request.messages[1].key = '€'.repeat(200);
+    await assert.rejects(async () => node.publish('ada', request), { code: 'INVALID_ARGUMENT' });
     assert.equal(node.views.count(), 0);
   });
 

@@ -169,7 +169,7 @@ export class Publisher {
     let draft: EntryDraft = { topic, author, contentType, headers, body };
     if (key !== undefined) draft = { ...draft, key };
     if (idempotencyKey !== undefined) draft = { ...draft, idempotencyKey };
-    // The schema limits characters, but an entry limits bytes. Oversized texts must fail here, not in the replica.
+    // An entry that cannot be encoded must fail here, not in the replica.
     requirePublishable(draft);
     return draft;
   }
