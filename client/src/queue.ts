@@ -1,6 +1,7 @@
 import type { Api } from './api.ts';
 import type { Job } from './job.ts';
 import { maxConcurrency, Worker } from './worker.ts';
+import { whenAborted } from './worker-signals.ts';
 
 export interface WorkOptions {
   /** Jobs at the same time: 1 when absent, at most 100. */
@@ -121,7 +122,13 @@ export class Queue {
     }
     const signals = signal === undefined ? [this.#closed] : [this.#closed, signal];
     const handlers = { handle: handle as (job: Job) => unknown, onLeaseLost };
-    await new Worker(this.#api, this.#group, handlers, signals).run(concurrency);
+    const stop = new AbortController();
+    const cancels = signals.map((one) => whenAborted(one, () => stop.abort()));
+    try {
+      await new Worker(this.#api, this.#group, handlers, stop).run(concurrency);
+    } finally {
+      for (const cancel of cancels) cancel();
+    }
   }
 
   #call(method: string, body: object, signal = this.#closed): Promise<unknown> {

@@ -118,14 +118,15 @@ test('a job that blocks its thread beyond its lease is reported, and its next at
   assert.match(lost[0], /blocks its thread/);
 });
 
-test('workers put no listeners on a signal that they share', async (t) => {
+test('workers put only one listener on a signal that they share', async (t) => {
   const { client, pass } = workerWith(t, () => stalls, assert.fail);
   const stop = new AbortController();
   const working = Array.from({ length: 12 }, () => client.queue('jobs').work(assert.fail, { signal: stop.signal }));
-  assert.deepEqual(getEventListeners(stop.signal, 'abort'), []);
+  assert.equal(getEventListeners(stop.signal, 'abort').length, 1);
   stop.abort();
   await pass(2_000);
   await Promise.all(working);
+  assert.deepEqual(getEventListeners(stop.signal, 'abort'), []);
 });
 
 test('a late response to an extension does not replace a newer one', async (t) => {

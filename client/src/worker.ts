@@ -43,8 +43,7 @@ export class Worker {
   readonly #api: Api;
   readonly #group: string;
   readonly #handlers: JobHandlers;
-  readonly #failed = new AbortController();
-  readonly #stop: AbortSignal;
+  readonly #stop: AbortController;
   readonly #lateSuccesses = new LateSuccesses();
   readonly #leases: HeldLeases;
   /** Jobs whose function has not returned yet. The others only wait for their settlement. */
@@ -56,17 +55,16 @@ export class Worker {
   #failure: unknown;
   #changed: () => void = () => undefined;
 
-  /** Each of `signals` ends the work. They get no listeners, of which Node allows only ten without a warning. */
-  constructor(api: Api, group: string, handlers: JobHandlers, signals: readonly AbortSignal[]) {
+  constructor(api: Api, group: string, handlers: JobHandlers, stop: AbortController) {
     this.#api = api;
     this.#group = group;
     this.#handlers = handlers;
-    this.#stop = AbortSignal.any([...signals, this.#failed.signal]);
+    this.#stop = stop;
     this.#leases = new HeldLeases(api, group);
   }
 
   async run(concurrency: number): Promise<void> {
-    const signal = this.#stop;
+    const { signal } = this.#stop;
     while (!signal.aborted) {
       const count = Math.min(concurrency - this.#active, maxConcurrency - this.#leases.size);
       if (count > 0 && !this.#isRateLimited) await this.#fetch(count);
@@ -81,7 +79,7 @@ export class Worker {
   }
 
   async #fetch(count: number): Promise<void> {
-    const signal = this.#stop;
+    const { signal } = this.#stop;
     const call = new AbortController();
     const startMs = Date.now();
     let timer: ReturnType<typeof setTimeout> | undefined;
@@ -195,7 +193,7 @@ export class Worker {
 
   #fail(error: unknown): void {
     this.#failure ??= error;
-    this.#failed.abort();
+    this.#stop.abort();
   }
 
   /** Resolves when a job is done or settled, or `signal` is aborted. */

@@ -1,0 +1,21 @@
+const callbacks = new WeakMap<AbortSignal, Set<() => void>>();
+
+/**
+ * Calls `callback` when `signal` is aborted, or at once if it is. Returns a function that cancels this. Any number of workers can share a signal:
+ * it gets one listener, because Node warns of more than ten. `AbortSignal.any` is missing in Node 20.0 and React Native.
+ */
+export function whenAborted(signal: AbortSignal, callback: () => void): () => void {
+  if (signal.aborted) callback();
+  const all = callbacks.get(signal) ?? new Set();
+  callbacks.set(signal, all.add(callback));
+  // A listener is added only once.
+  signal.addEventListener('abort', callAll);
+  return () => {
+    all.delete(callback);
+    if (all.size === 0) signal.removeEventListener('abort', callAll);
+  };
+}
+
+function callAll(this: AbortSignal): void {
+  for (const callback of callbacks.get(this) ?? []) callback();
+}
