@@ -11,6 +11,7 @@ import { holdOf, leaseRecords } from './lease-records.ts';
 import { Leases } from './leases.ts';
 import type { Lease, Message, MessageReader } from './message.ts';
 import type { PlaceMap } from './place-map.ts';
+import { isLastDelivery, leaseEndOf } from './receipt-checks.ts';
 import { RecentSettlements } from './recent-settlements.ts';
 import {
   compareTokens,
@@ -550,16 +551,10 @@ export class GroupQueue {
    */
   #held(receipt: Receipt, now: Now): Message | undefined {
     const { state, epoch } = this.#ports;
-    const { token, attempt } = receipt;
     const loaded = this.#backlog.get(receipt);
-    if (loaded?.state === 'leased') return this.#stillLeased(loaded, token, now);
-    if (state.isSettled(receipt)) return undefined;
-    const hold = state.hold(receipt);
-    const order = hold === undefined ? -1 : compareTokens(hold.token, token);
-    // Unless its lease was written down, a delivery from before a replay may have been settled already.
-    const isReplaced = order > 0 || (order < 0 && state.isReplayedAfter(receipt, token));
+    if (loaded?.state === 'leased') return this.#stillLeased(loaded, receipt.token, now);
     const failures = loaded?.failures ?? state.failure(receipt)?.attempts ?? 0;
-    if (isReplaced || token.epoch >= epoch || attempt !== failures + 1) return undefined;
+    if (receipt.token.epoch >= epoch || !isLastDelivery(state, receipt, failures)) return undefined;
     const message = loaded ?? this.#backlog.find(receipt);
     return message?.lease === undefined ? this.#resume(message, receipt, failures, now) : undefined;
   }
@@ -567,9 +562,8 @@ export class GroupQueue {
   /** Returns a message whose lease has ended, if no other worker has it yet. A success then saves the next attempt. */
   #overdue(receipt: Receipt, now: Now): Message | undefined {
     const { state } = this.#ports;
-    const failure = state.failure(receipt);
-    if (failure?.reason !== leaseEndedReason || receipt.attempt > failure.attempts) return undefined;
-    if (state.isSettled(receipt) || state.isReplayedAfter(receipt, receipt.token)) return undefined;
+    const failure = leaseEndOf(state, receipt);
+    if (failure === undefined) return undefined;
     const hold = state.hold(receipt);
     const isHeldElsewhere =
       hold !== undefined && hold.token.epoch < this.#ports.epoch && now.monotonicMs < this.#heldUntilMs(hold);
