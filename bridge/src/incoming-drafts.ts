@@ -27,12 +27,13 @@ export class IncomingDrafts {
   readonly #hasMarkedKeys: boolean;
 
   /** `topic`: may contain `{subject}`. */
-  constructor({ place, keyPlace, hasMarkedKeys }: Progress, topic: string, cluster: string) {
+  constructor({ place, keyPlace, hasMarkedKeys, renumberings }: Progress, topic: string, cluster: string) {
     this.#place = place;
     this.#topic = topic;
     this.#cluster = cluster;
     // Two routes can copy the same messages to different topics. A hash, because a name can be longer than a key.
-    this.#keyPrefix = hash('sha256', JSON.stringify([keyPlace, topic])).slice(0, 32);
+    const parts = renumberings === 0 ? [keyPlace, topic] : [keyPlace, topic, renumberings];
+    this.#keyPrefix = hash('sha256', JSON.stringify(parts)).slice(0, 32);
     this.#hasMarkedKeys = hasMarkedKeys;
   }
 

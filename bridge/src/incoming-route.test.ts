@@ -116,6 +116,27 @@ test('new messages with the positions of lost ones are copied, also after a rest
   assert.deepEqual(cluster.bodiesIn('from-nats/orders/eu'), ['lost 1', 'lost 2', 'new 1', 'new 2']);
 });
 
+test('new messages are copied if the source has lost only those that a killed route copied after its last save', async () => {
+  const cluster = new MemoryCluster();
+  const first = start(cluster, [messageOf(1, 'kept'), messageOf(2, 'lost')]);
+  await until('both are copied', async () => (await first.route.report()).position === '2');
+  await first.route.stop();
+  for (const [id, { topic, body }] of cluster.stored) {
+    if (topic === 'bridge/test' && body.position !== '0') cluster.stored.delete(id);
+  }
+  const second = start(cluster, [messageOf(1, 'kept'), { ...messageOf(2, 'new'), mark: 'another' }]);
+  await until('it has read both', async () => (await second.route.report()).position === '2');
+  assert.deepEqual(cluster.bodiesIn('from-nats/orders/eu'), ['kept', 'lost', 'new']);
+});
+
+test('a stream that begins again is copied again, also with the same positions and marks', async () => {
+  const cluster = new MemoryCluster();
+  const all = [messageOf(1, 'tick')];
+  await copyAll(cluster, all);
+  for (let i = 0; i < 2; i++) await copyAll(cluster, all, { source: { ...sourceOf(all, 'all'), isRenumbered: true } });
+  assert.deepEqual(cluster.bodiesIn('from-nats/orders/eu'), ['tick', 'tick', 'tick']);
+});
+
 test('no message blocks a route, and each dead letter says where its message is', async () => {
   const cluster = new MemoryCluster();
   const oddities = [

@@ -11,8 +11,13 @@ const progressSchema = z
     mark: z.string().optional(),
     /** The name of the stream in idempotency keys. It stays when only the name changes. */
     keyPlace: z.string().optional(),
-    /** Whether idempotency keys contain marks, because the stream has given positions to more than one message. */
+    /**
+     * Whether idempotency keys contain marks, so that two messages with one position have different keys. A route that release 0.2.0 began keeps
+     * its keys without them, because an instance of that release may still be copying, until its stream loses messages.
+     */
     hasMarkedKeys: z.boolean().default(false),
+    /** How often the stream has begun again under the same name. Part of the keys, because the marks of Redis entries can repeat too. */
+    renumberings: z.int().default(0),
   })
   .transform(({ keyPlace, ...rest }) => ({ ...rest, keyPlace: keyPlace ?? rest.place }));
 
@@ -21,9 +26,11 @@ export type Progress = Readonly<z.output<typeof progressSchema>>;
 
 /** Returns the progress with which a route begins to read a source. New messages never get the idempotency keys of copied ones. */
 export function progressAt({ place, start, isRenumbered }: Source, before: Progress | undefined): Progress {
-  const { keyPlace = place, hasMarkedKeys = false } = before ?? {};
-  if (!isRenumbered) return { place, ...start, keyPlace, hasMarkedKeys };
-  return { place, ...start, keyPlace: place, hasMarkedKeys: hasMarkedKeys || keyPlace === place };
+  const { keyPlace = place, hasMarkedKeys = true, renumberings = 0 } = before ?? {};
+  const progress = { place, ...start, keyPlace, hasMarkedKeys, renumberings };
+  if (!isRenumbered) return progress;
+  if (keyPlace !== place) return { ...progress, keyPlace: place };
+  return { ...progress, hasMarkedKeys: true, renumberings: renumberings + 1 };
 }
 
 const key = 'position';
@@ -66,7 +73,7 @@ export class SavedPosition {
    */
   resume(own: Progress | undefined): Progress | undefined {
     const saved = this.#saved ?? own;
-    return saved?.keyPlace === own?.keyPlace && saved?.hasMarkedKeys === own?.hasMarkedKeys ? own : saved;
+    return saved?.keyPlace === own?.keyPlace && saved?.renumberings === own?.renumberings ? own : saved;
   }
 
   /** Returns the message that saves a position, if it is time to do so. The first call always does. */
