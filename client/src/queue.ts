@@ -131,9 +131,15 @@ export class Queue {
     }
   }
 
-  #call(method: string, body: object, signal = this.#closed): Promise<unknown> {
-    const options = { signal, retryForMs: callForMs };
-    return this.#api.post(`/grapevine.v1.Queues/${method}`, { group: this.#group, ...body }, options);
+  async #call(method: string, body: object, signal = this.#closed): Promise<unknown> {
+    const call = new AbortController();
+    const cancel = whenAborted(signal, () => call.abort(signal.reason));
+    const options = { signal: call.signal, retryForMs: callForMs };
+    try {
+      return await this.#api.post(`/grapevine.v1.Queues/${method}`, { group: this.#group, ...body }, options);
+    } finally {
+      cancel();
+    }
   }
 }
 

@@ -118,14 +118,16 @@ test('a job that blocks its thread beyond its lease is reported, and its next at
   assert.match(lost[0], /blocks its thread/);
 });
 
-test('workers put only one listener on a signal that they share', async (t) => {
+test('workers and calls put only one listener on a signal that they share', async (t) => {
   const { client, pass } = workerWith(t, () => stalls, assert.fail);
   const stop = new AbortController();
   const working = Array.from({ length: 12 }, () => client.queue('jobs').work(assert.fail, { signal: stop.signal }));
+  const defining = Promise.allSettled(working.map(() => client.queue('jobs').define({}, { signal: stop.signal })));
+  await pass(0);
   assert.equal(getEventListeners(stop.signal, 'abort').length, 1);
   stop.abort();
   await pass(2_000);
-  await Promise.all(working);
+  await Promise.all([...working, defining]);
   assert.deepEqual(getEventListeners(stop.signal, 'abort'), []);
 });
 
