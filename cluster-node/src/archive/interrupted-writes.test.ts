@@ -111,16 +111,21 @@ async function archiveAndErase(storing, erasing) {
   return isReached;
 }
 
-/** More than the chunks of bytes that connecting, storing and erasing exchange. */
-const steps = 48;
+/** Steps that are tried at the same time. Connecting, storing and erasing exchange about 40 chunks of bytes, and more on a busy machine. */
+const stepsAtOnce = 24;
+const maxSteps = 480;
 /** Longer than a request may take, so that a write arrives after it has failed. */
 const delayMs = 2_500;
 
 describe('nothing is lost and erased text is gone', { concurrency: true }, () => {
   for (const kind of faultKinds) {
     test(`after a fault at any step: ${kind}`, async () => {
-      const runs = Array.from({ length: steps }, (_, skip) => archiveAndErase({ kind, skip, delayMs }));
-      assert.deepEqual(new Set(await Promise.all(runs)), new Set([true, false]));
+      const reached = new Set();
+      for (let first = 0; first < maxSteps && !reached.has(false); first += stepsAtOnce) {
+        const runs = Array.from({ length: stepsAtOnce }, (_, i) => archiveAndErase({ kind, skip: first + i, delayMs }));
+        for (const isReached of await Promise.all(runs)) reached.add(isReached);
+      }
+      assert.deepEqual(reached, new Set([true, false]));
     });
   }
 
