@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { after, before, beforeEach, describe, test } from 'node:test';
+import { after, afterEach, before, beforeEach, describe, test } from 'node:test';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { startVanishingHost, type VanishingHost } from '@grapevine/test/fixtures/vanishing-host.ts';
 import { type RecordingUpstream, startRecordingUpstream } from './testing/recording-upstream.ts';
@@ -18,15 +18,14 @@ for (const engine of engines) {
     before(async () => {
       [behind, other] = await Promise.all([startRecordingUpstream(), startRecordingUpstream()]);
       host = await startVanishingHost(behind.port);
-      const settings = { upstreamTimeoutMs: never, deadlineMs: never, breaker: { failureRatio: 1, volume: 10_000 } };
-      gateway = await startRunningGateway({ upstreams: { web: [host.url, other.url] }, ...settings }, engine);
     });
-    after(async () => {
-      await gateway.stop();
-      await Promise.all([host.stop(), behind.stop(), other.stop()]);
-    });
+    after(() => Promise.all([host.stop(), behind.stop(), other.stop()]));
+    afterEach(() => gateway.stop());
     beforeEach(async () => {
       host.comeBack();
+      // A new gateway, because connections that the last test began can still be completed.
+      const settings = { upstreamTimeoutMs: never, deadlineMs: never, breaker: { failureRatio: 1, volume: 10_000 } };
+      gateway = await startRunningGateway({ upstreams: { web: [host.url, other.url] }, ...settings }, engine);
       const begun = behind.started();
       await until('it is used', async () => {
         assert.equal((await gateway.fetch('/web/x')).status, 200);
