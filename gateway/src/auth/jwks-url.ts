@@ -87,7 +87,8 @@ export class JwksUrl implements TokenKeys, Stoppable {
       this.#nextForUnknownMs = nowMs + (this.#keys.size === 0 ? firstCooldownMs : cooldownMs);
       await this.refresh();
     }
-    if (this.#keys.size > 0) return this.#keys.get(id);
+    const key = this.#keys.get(id);
+    if (key !== undefined || (this.#keys.size > 0 && !this.#isStale)) return key;
     // The token may be valid, and clients do not retry a 401.
     const message = 'The token cannot be checked yet, because the keys of its issuer could not be fetched.';
     throw new GrapevineError('UNAVAILABLE', message, { retryAfterSeconds: firstCooldownMs / 1_000 });

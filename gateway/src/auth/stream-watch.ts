@@ -18,7 +18,7 @@ export interface WatchedStream {
 
 /** Milliseconds between two checks of all streams. A stream can outlive its credential by this much. */
 const checkIntervalMs = 1_000;
-/** `UNAVAILABLE`: the key that verified the token was removed, while those of an issuer are not known yet. */
+/** `UNAVAILABLE`: the key that verified the token was removed, while those of an issuer cannot be fetched. */
 const rejections: ReadonlySet<string> = new Set(['UNAUTHENTICATED', 'REVOKED', 'UNAVAILABLE']);
 
 /**

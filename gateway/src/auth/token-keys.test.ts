@@ -149,7 +149,7 @@ describe('a URL', () => {
     await closeIssuer();
     await keys.refresh();
     assert.ok(await keys.find('a'));
-    assert.equal(await keys.find('b'), undefined);
+    await assert.rejects(async () => keys.find('b'), { code: 'UNAVAILABLE' }, 'the issuer may have added it');
     published.text = setOf('b');
     await new Promise<void>((resolve) => issuer.listen(port, '127.0.0.1', resolve));
     clock.advance(10_000);

@@ -9,7 +9,7 @@ export interface TokenKeys {
   readonly version: number;
   /**
    * Returns the key that a token's `kid` names. The `kid` is only looked up: it never becomes part of a path, address
-   * or query. Rejects with `UNAVAILABLE` while the keys are not known yet.
+   * or query. Rejects with `UNAVAILABLE` if the key is unknown while the issuer's keys cannot be fetched.
    */
   find(id: string): PinnedKey | undefined | Promise<PinnedKey | undefined>;
 }
