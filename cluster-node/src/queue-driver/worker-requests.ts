@@ -79,6 +79,9 @@ export class WorkerRequests implements QueueService {
     while (!driver.hasStarted && performance.now() < deadlineMs) await pause(retryMs);
     const state = driver.queues.state(group);
     const exists = state?.isNew === false;
+    // The owner may have confirmed a definition that has not arrived here. Without it, the caller would be refused for the wrong topics.
+    const owner = exists ? undefined : this.#otherOwner(driver.queues.ownerOf(group));
+    if (owner !== undefined && driver.hasQuorum) throw notOwner(group, owner);
     return (exists ? undefined : ifNew) ?? state?.rules.topics ?? [group];
   }
 
@@ -217,7 +220,7 @@ export class WorkerRequests implements QueueService {
   }
 
   #errorOf(group: string, { why, owner: origin }: Refused): GrapevineError {
-    const { driver, node } = this.#parts;
+    const { driver } = this.#parts;
     const retry = { retryAfterSeconds: 1 };
     switch (why) {
       case 'too-many':
@@ -242,10 +245,17 @@ export class WorkerRequests implements QueueService {
       case 'not-owner':
       case 'no-owner': {
         if (!driver.hasQuorum) return noQuorum(driver);
-        const owner = node.members().find((member) => member.origin === origin && member.state === 'alive')?.name;
-        return owner === undefined || owner === driver.nodeName ? noOwner(group) : notOwner(group, owner);
+        const owner = this.#otherOwner(origin);
+        return owner === undefined ? noOwner(group) : notOwner(group, owner);
       }
     }
+  }
+
+  /** Returns the name of the node with the origin of an owner, unless it is this one or not alive. */
+  #otherOwner(origin: string | undefined): string | undefined {
+    const { driver, node } = this.#parts;
+    const name = node.members().find((member) => member.origin === origin && member.state === 'alive')?.name;
+    return name === driver.nodeName ? undefined : name;
   }
 
   /** Returns undefined for a message that cannot be delivered: it was erased since, or has to be repaired first. */
