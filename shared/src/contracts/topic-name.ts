@@ -1,24 +1,22 @@
 import { z } from 'zod';
 import { GrapevineError } from '../errors/grapevine-error.ts';
+import { entryLimits } from '../log/entry.ts';
+import { topicName, topicNameOr, topicRule } from '../log/topic-syntax.ts';
 import { expected } from './expected.ts';
 
-export const longestTopicName = 200;
-const pattern = /^[A-Za-z0-9._:/-]{1,200}$/;
+export const longestTopicName = entryLimits.topic;
 
-const allowed = '1 to 200 characters of A-Z a-z 0-9 . _ : / -';
-
-/** Topic names: 1 to 200 characters of `A-Z a-z 0-9 . _ : / -`. */
-export const topicNameSchema = z.string().regex(pattern, expected(allowed));
+export const topicNameSchema = z.string().regex(topicName, expected(topicRule));
 
 export function isTopicName(text: string): boolean {
-  return pattern.test(text);
+  return topicName.test(text);
 }
 
 /** Returns `name` if it is allowed. Throws `INVALID_TOPIC` otherwise. */
 export function requireTopicName(name: string): string {
-  if (pattern.test(name)) return name;
+  if (topicName.test(name)) return name;
   const found = name.length > longestTopicName ? `${name.length} characters` : JSON.stringify(name);
-  throw new GrapevineError('INVALID_TOPIC', `Expected ${allowed}, found ${found}.`);
+  throw new GrapevineError('INVALID_TOPIC', `Expected ${topicRule}, found ${found}.`);
 }
 
 /**
@@ -27,7 +25,7 @@ export function requireTopicName(name: string): string {
  */
 export const topicSegmentSchema = z
   .string()
-  .regex(/^([A-Za-z0-9._:/-]{1,200}|~\.{1,2})$/, expected(`${allowed}, or ~. and ~.. for the topics . and ..`));
+  .regex(topicNameOr('dots'), expected(`${topicRule}, or ~. and ~.. for the topics . and ..`));
 
 /** Returns the percent-encoded path segment of a topic or pattern. */
 export function topicSegment(name: string): string {

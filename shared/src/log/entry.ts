@@ -13,6 +13,7 @@
 import { GrapevineError } from '../errors/grapevine-error.ts';
 import { ByteReader, ByteWriter, toHex, utf8Length } from './bytes.ts';
 import { DecodeError } from './decode-error.ts';
+import { longestTopicName, topicName, topicRule } from './topic-syntax.ts';
 
 export interface Entry {
   /** The origin that accepted the message: 32 hexadecimal digits. */
@@ -31,8 +32,7 @@ export interface Entry {
 
 /** Limits of every field; lengths are in bytes of UTF-8. Optional fields are either absent or not empty. */
 export const entryLimits = {
-  /** Topics are ASCII, so this is also the number of characters. */
-  topic: 200,
+  topic: longestTopicName,
   author: 256,
   contentType: 128,
   /** Number of headers. */
@@ -52,7 +52,6 @@ const version = 1;
 const originLength = 16;
 const hasKey = 1;
 const hasIdempotencyKey = 2;
-const topicPattern = /^[A-Za-z0-9._:/-]{1,200}$/;
 const headerNamePattern = /^[a-z0-9!#$%&'*+.^_`|~-]{1,64}$/;
 const originPattern = /^[0-9a-f]{32}$/;
 
@@ -114,8 +113,8 @@ let lastLabel: (Label & { readonly bytes: Uint8Array }) | undefined;
 function labelBytes({ topic, author, contentType }: Label): Uint8Array {
   if (lastLabel?.topic === topic && lastLabel.author === author && lastLabel.contentType === contentType)
     return lastLabel.bytes;
-  if (!topicPattern.test(topic)) {
-    throw new GrapevineError('INVALID_TOPIC', 'Expected a topic of 1 to 200 characters of A-Z a-z 0-9 . _ : / -');
+  if (!topicName.test(topic)) {
+    throw new GrapevineError('INVALID_TOPIC', `Expected a topic of ${topicRule}`);
   }
   requireText('author', author, 1, entryLimits.author);
   requireText('contentType', contentType, 1, entryLimits.contentType);
@@ -267,7 +266,7 @@ function readUtf8(bytes: Uint8Array): string {
 
 function readTopic(bytes: Uint8Array): string {
   const topic = readUtf8(bytes);
-  if (!topicPattern.test(topic)) throw new DecodeError('Expected a topic of 1 to 200 allowed characters.');
+  if (!topicName.test(topic)) throw new DecodeError(`Expected a topic of ${topicRule}`);
   return topic;
 }
 
