@@ -1,9 +1,9 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { Registry } from 'prom-client';
 import { GrapevineError } from '../errors/grapevine-error.ts';
+import { serveHealth } from '../http/health.ts';
 import { sendProblem } from '../http/problem-handler.ts';
 import { serveMetrics } from '../metrics.ts';
-import { release } from '../release.ts';
 
 export interface OperationsSources {
   readonly registry: Registry;
@@ -17,11 +17,11 @@ export interface OperationsSources {
 export function createOperationsServer({ registry, reports, failure }: OperationsSources): Server {
   const pages: Readonly<Record<string, (request: IncomingMessage, response: ServerResponse) => void | Promise<void>>> =
     {
-      '/healthz': (_request, response) => sendJson(response, { status: 'ok', ...release() }),
-      '/readyz': (_request, response) => {
+      '/healthz': serveHealth,
+      '/readyz': (request, response) => {
         const reason = failure();
         if (reason !== undefined) throw new GrapevineError('UNAVAILABLE', reason.message);
-        sendJson(response, { status: 'ok', ...release() });
+        serveHealth(request, response);
       },
       '/metrics': (request, response) => serveMetrics(registry, request, response),
     };

@@ -1,0 +1,48 @@
+import type { IncomingMessage } from 'node:http';
+import { GrapevineError } from '../errors/grapevine-error.ts';
+import { parseJson } from './parse-json.ts';
+
+const json = ['application/json'];
+
+/**
+ * Reads and parses the JSON body of a request. Throws `PAYLOAD_TOO_LARGE` above `maxBytes`, `INVALID_JSON` like `parseJson`, and
+ * `UNSUPPORTED_MEDIA_TYPE` for a compressed body or a content type that is not one of `mediaTypes`: browsers send some other types from
+ * forms of any page without a preflight request (CSRF).
+ */
+export async function readJson(
+  request: IncomingMessage,
+  maxBytes: number,
+  mediaTypes: readonly string[] = json,
+): Promise<unknown> {
+  const { 'content-type': contentType = '', 'content-encoding': encoding } = request.headers;
+  const [mediaType = ''] = contentType.split(';', 1);
+  if (!mediaTypes.includes(mediaType.trim().toLowerCase())) {
+    const found = mediaType.trim() || 'none';
+    throw new GrapevineError('UNSUPPORTED_MEDIA_TYPE', `Expected the content type application/json, found ${found}.`);
+  }
+  if (encoding && encoding.toLowerCase() !== 'identity') {
+    throw new GrapevineError('UNSUPPORTED_MEDIA_TYPE', `Expected a body without Content-Encoding, found ${encoding}.`);
+  }
+  return parseJson(await readBody(request, maxBytes));
+}
+
+/** A body above the limit is discarded up to its end, because a client that is still sending might miss the response. */
+function readBody(request: IncomingMessage, maxBytes: number): Promise<Buffer> {
+  return new Promise((resolve, reject) => {
+    const chunks: Buffer[] = [];
+    let bytes = 0;
+    const onClose = (): void => {
+      if (!request.readableEnded) reject(new GrapevineError('BAD_REQUEST', 'The request ended before its body.'));
+    };
+    if (request.destroyed) return onClose();
+    request.on('close', onClose);
+    request.on('data', (chunk: Buffer) => {
+      bytes += chunk.length;
+      if (bytes <= maxBytes) chunks.push(chunk);
+    });
+    request.on('end', () => {
+      if (bytes <= maxBytes) resolve(Buffer.concat(chunks, bytes));
+      else reject(new GrapevineError('PAYLOAD_TOO_LARGE', `The body is larger than ${maxBytes} bytes.`));
+    });
+  });
+}
