@@ -1,6 +1,10 @@
-/** `npm test [-- part of a path …]`: types, lint and every test; with parts of paths only the test files that match. */
+/**
+ * `npm test [-- part of a path …]`: types, lint and the tests; with parts of paths only the test files that match.
+ * `npm run test:long [-- part of a path …]`: the files named `*.long.test.ts`.
+ */
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
+import { parseArgs } from 'node:util';
 import { runTestFiles } from './runner/run-files.ts';
 import { runStaticChecks } from './runner/static-checks.ts';
 import { findTestFiles, root } from './runner/test-files.ts';
@@ -14,9 +18,10 @@ const timeoutMs = 900_000;
 // Hundreds of processes load the same modules: compiled once for all of them.
 process.env['NODE_COMPILE_CACHE'] ??= join(root, 'node_modules/.cache/compile');
 
-const filters = process.argv.slice(2);
-const { unit, endToEnd } = findTestFiles(filters);
-const checks = filters.length === 0 ? runStaticChecks() : [];
+const { values, positionals: filters } = parseArgs({ options: { long: { type: 'boolean' } }, allowPositionals: true });
+const suite = values.long ? 'long' : 'short';
+const { unit, endToEnd } = findTestFiles(suite, filters);
+const checks = suite === 'short' && filters.length === 0 ? runStaticChecks() : [];
 // Clusters wait more than they compute, so two of them and two other files keep two cores busy, and in the end four clusters. More would starve
 // each other.
 const workers = [

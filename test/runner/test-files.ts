@@ -12,9 +12,13 @@ export interface TestFiles {
 /** They take minutes and mostly wait. Started last, they would leave a core idle. */
 const longest = ['package/', 'several-machines/', 'recovery/', 'isolation/'].map((folder) => join('test/e2e', folder));
 
-/** All `*.test.ts` files whose path contains one of `filters` (any, without filters), relative to the root and in the order to run them. */
-export function findTestFiles(filters: readonly string[]): TestFiles {
+/** `long`: the files named `*.long.test.ts`. `short`: all other `*.test.ts` files. */
+export type Suite = 'short' | 'long';
+
+/** The files of a suite whose path contains one of `filters` (any, without filters), relative to the root and in the order to run them. */
+export function findTestFiles(suite: Suite, filters: readonly string[]): TestFiles {
   const files = globSync('**/*.test.ts', { cwd: root, exclude: ['**/node_modules/**', 'test/output/**', 'data/**'] })
+    .filter((file) => file.endsWith('.long.test.ts') === (suite === 'long'))
     .filter((file) => filters.length === 0 || filters.some((filter) => file.includes(filter)))
     .sort();
   const isEndToEnd = (file: string): boolean => file.startsWith(join('test', 'e2e'));
