@@ -1,6 +1,5 @@
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import type { HttpRequest } from '@grapevine/shared/http/http-exchange.ts';
 import { certificateProblem } from '@grapevine/shared/http/tls-server.ts';
 import { type Identity, type IdentityVerifier, requireScope } from '@grapevine/shared/identity/identity.ts';
 import type { Scope, TopicScope } from '@grapevine/shared/identity/scopes.ts';
@@ -23,7 +22,7 @@ export function authenticate(verifier: IdentityVerifier): RequestHandler {
 }
 
 /** Returns the identity of a caller that `authenticate` accepts. Throws `UNAUTHENTICATED` for others. */
-export function verifyCaller(verifier: IdentityVerifier, { socket, headers }: HttpRequest): Identity {
+export function verifyCaller(verifier: IdentityVerifier, { socket, headers }: Request): Identity {
   const problem = certificateProblem(socket);
   if (problem !== undefined) {
     throw new GrapevineError(

@@ -1,5 +1,5 @@
+import type { ServerResponse } from 'node:http';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import type { WatchedResponse } from '@grapevine/shared/http/http-exchange.ts';
 import type { RequestHandler } from 'express';
 
 /**
@@ -13,7 +13,7 @@ export class BodyBudget {
   #open = 0;
 
   /** Counts a body until its response has ended. Throws `OVERLOADED` if all bodies together would exceed the limit. */
-  admit(bytes: number, response: WatchedResponse): void {
+  admit(bytes: number, response: ServerResponse): void {
     if (this.#open + bytes > maxBytes) {
       const detail = `Requests in progress have ${this.#open} bytes; ${bytes} more would exceed the limit of ${maxBytes}.`;
       throw new GrapevineError('OVERLOADED', detail, { retryAfterSeconds: 1 });

@@ -14,7 +14,6 @@ import { admitBodies, type BodyBudget } from './body-budget.ts';
 import { isUnchanged } from './conditional.ts';
 import { awaitConsistency } from './consistency.ts';
 import { messageProof, type ProvablePlace } from './message-proof.ts';
-import { knownError } from './older-bffs.ts';
 import { type PublishBatchOptions, publishForEach } from './publish-batch.ts';
 import { publishFor } from './publish-request.ts';
 import { consistencyParameters, parseQuery, textParameter } from './query.ts';
@@ -68,12 +67,8 @@ export function maxRequestBytes(maxBodyBytes: number): number {
 function publish(service: NodeService): RequestHandler {
   return async (request, response) => {
     parseQuery(noQuery, request);
-    try {
-      const { status, body } = await publishFor(identityOf(request), request.body, service);
-      sendJson(response, status, body);
-    } catch (error) {
-      throw knownError(request, error);
-    }
+    const { status, body } = await publishFor(identityOf(request), request.body, service);
+    sendJson(response, status, body);
   };
 }
 

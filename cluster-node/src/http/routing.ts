@@ -1,5 +1,5 @@
+import type { ServerResponse } from 'node:http';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import type { HttpResponse } from '@grapevine/shared/http/http-exchange.ts';
 import type { IRouter, RequestHandler } from 'express';
 
 /** The handlers of a resource for each method, in order. `get` also handles HEAD. */
@@ -36,7 +36,7 @@ export function pathParameter(params: Readonly<Record<string, string | string[] 
   return value;
 }
 
-type JsonResponse = Pick<HttpResponse, 'writeHead' | 'end'>;
+type JsonResponse = Pick<ServerResponse, 'writeHead' | 'end'>;
 
 /** Sends `text`, which must be JSON. */
 export function sendJsonText(response: JsonResponse, status: number, text: string): void {

@@ -5,7 +5,6 @@ import { codeOf, TestNode, vouched } from '@grapevine/test/fixtures/node-http.ts
 
 const path = (pattern, rest = '') => `/v1/schemas/${encodeURIComponent(pattern)}${rest}`;
 const order = { type: 'object', required: ['crates'] };
-const modern = { [watermarksHeader]: '' };
 
 async function startWith(schemas) {
   const node = await TestNode.start();
@@ -84,17 +83,9 @@ test('a message that does not match is rejected alone, among those of several ca
 
 test('an empty body with a key needs no schema, because it ends what the key names', async () => {
   await using node = await startWith({ 'orders/*': order });
-  const publish = (message) => node.post('/v1/messages', { messages: [{ topic: 'orders/eu', ...message }] }, modern);
+  const publish = (message) => node.post('/v1/messages', { messages: [{ topic: 'orders/eu', ...message }] });
   assert.equal((await publish({ body: '', key: 'order-1' })).status, 201);
   assert.equal(codeOf(await publish({ body: '' })), 'SCHEMA_MISMATCH');
-});
-
-test('BFFs of the previous release get a code that they know', async () => {
-  await using node = await startWith({ 'orders/*': order });
-  const request = { messages: [{ topic: 'orders/eu', body: '{}' }] };
-  assert.equal(codeOf(await node.post('/v1/messages', request, modern)), 'SCHEMA_MISMATCH');
-  const { status, body } = await node.post('/v1/messages', request);
-  assert.deepEqual([status, body.code, body.message], [400, 'INVALID_ARGUMENT', 0]);
 });
 
 test('warns of unknown keywords, also if the schema is the current one', async () => {

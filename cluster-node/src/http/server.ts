@@ -2,7 +2,6 @@ import type { Clock } from '@grapevine/shared/clock.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { type ListeningServer, type ListenOptions, listen } from '@grapevine/shared/http/listen.ts';
 import type { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
-import { servePlainRequests } from '@grapevine/shared/http/plain-connections.ts';
 import { requestIdOf, sendProblem } from '@grapevine/shared/http/problem-handler.ts';
 import { createInternalServer } from '@grapevine/shared/http/tls-server.ts';
 import type { IdentityVerifier } from '@grapevine/shared/identity/identity.ts';
@@ -35,9 +34,8 @@ import {
 import { logRoutes } from './log-routes.ts';
 import { membersRoutes } from './members-routes.ts';
 import { messagesRoutes } from './messages-routes.ts';
-import { OlderBffs, watchBffs } from './older-bffs.ts';
 import type { PeerAccess } from './peer-client.ts';
-import { handlePosts, maxPlainBytes, type PlainPostsOptions } from './plain-posts.ts';
+import type { PublishBatchOptions } from './publish-batch.ts';
 import { queueRoutes } from './queue-routes.ts';
 import { repairRoutes } from './repair-routes.ts';
 import { schemaRoutes } from './schema-routes.ts';
@@ -103,11 +101,9 @@ export async function startNodeHttp(options: NodeHttpOptions, address: ListenOpt
   const parts: Parts = {
     ...batches,
     budget: new BodyBudget(),
-    olderBffs: new OlderBffs(options.clock),
     workers: options.queues && new WorkerActions(options.queues, batches),
   };
   const server = createInternalServer(limits, nodeApp(parts, streams), options.tls);
-  servePlainRequests(server, { ...limits, maxBodyBytes: maxPlainBytes }, handlePosts(parts));
   try {
     return await listen(server, { ...address, endStreams: closeStreams });
   } catch (error) {
@@ -124,11 +120,11 @@ interface Streams {
 }
 
 /** What several routes need. */
-type Parts = NodeHttpOptions & PlainPostsOptions;
+type Parts = NodeHttpOptions & PublishBatchOptions & { budget: BodyBudget; workers: WorkerActions | undefined };
 
 /** Creates the app. Requests pass its handlers in this order. */
 function nodeApp(options: Parts, streams: Streams): Express {
-  const { service, treeHash, metrics, clock, requestSeconds, failures, olderBffs, workers } = options;
+  const { service, treeHash, metrics, clock, requestSeconds, failures, workers } = options;
   const app = express();
   app.disable('x-powered-by');
   // Routes create their own entity tags from what a response depends on.
@@ -141,13 +137,13 @@ function nodeApp(options: Parts, streams: Streams): Express {
   app.use(timeRequests(requestSeconds, clock));
   app.use(healthRoutes(service, metrics, options.queues));
   app.use(traceRequests(options.tracing));
-  app.use('/v1', authenticate(options.verifier), watchBffs(olderBffs));
+  app.use('/v1', authenticate(options.verifier));
   app.use(messagesRoutes(options));
   app.use(erasureRoutes(service));
   app.use(schemaRoutes(service, options.maxBodyBytes));
   if (options.queues !== undefined && workers !== undefined)
     app.use(voteRoutes(options.queues), queueRoutes(options.queues, workers));
-  app.use(topicsRoutes(service, olderBffs));
+  app.use(topicsRoutes(service));
   app.use(syncRoutes(service));
   app.use(streamRoutes(service, streams.messages));
   app.use(changeRoutes(streams.changes));

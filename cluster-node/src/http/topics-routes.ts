@@ -13,7 +13,6 @@ import { messageJson } from '../views/message-json.ts';
 import { allow, viewsFor } from './authorize.ts';
 import { isUnchanged } from './conditional.ts';
 import { awaitConsistency } from './consistency.ts';
-import type { OlderBffs } from './older-bffs.ts';
 import { cursorsOf, readerOf } from './page-cursors.ts';
 import { consistencyParameters, limitParameter, parseQuery, textParameter, timeParameter } from './query.ts';
 import { pathParameter, resource, sendJson } from './routing.ts';
@@ -38,13 +37,13 @@ const pageQuery = z.strictObject({
 type PageQuery = z.output<typeof pageQuery>;
 
 /** `/v1/topics`, `/v1/topics/:topic`, and its messages: all of them, or the newest of each key. */
-export function topicsRoutes(service: NodeService, olderBffs: Pick<OlderBffs, 'inUse'>): Router {
+export function topicsRoutes(service: NodeService): Router {
   const router = Router();
   const read = allow('messages:read');
   resource(router, '/v1/topics', { get: [read, listTopics(service)] });
   resource(router, '/v1/topics/:topic', { get: [read, showTopic(service)] });
-  resource(router, '/v1/topics/:topic/messages', { get: [read, showPage(service, olderBffs, false)] });
-  resource(router, '/v1/topics/:topic/state', { get: [read, showPage(service, olderBffs, true)] });
+  resource(router, '/v1/topics/:topic/messages', { get: [read, showPage(service, false)] });
+  resource(router, '/v1/topics/:topic/state', { get: [read, showPage(service, true)] });
   return router;
 }
 
@@ -76,11 +75,11 @@ function showTopic(service: NodeService): RequestHandler {
 }
 
 /** A topic without messages returns an empty page, because readers may start before the first writer. */
-function showPage(service: NodeService, olderBffs: Pick<OlderBffs, 'inUse'>, newestPerKey: boolean): RequestHandler {
+function showPage(service: NodeService, newestPerKey: boolean): RequestHandler {
   return async (request, response) => {
     const name = topicOfSegment(pathParameter(request.params, 'topic'));
     const query = parseQuery(pageQuery, request);
-    const reader = readerOf(olderBffs.inUse ? undefined : request.get(watermarksHeader), query);
+    const reader = readerOf(request.get(watermarksHeader), query);
     await awaitConsistency(service, query);
     const views = viewsFor(request, service);
     const topic = views.topic(name) ?? emptyTopic(name);
