@@ -1,7 +1,6 @@
 import type { Clock } from '@grapevine/shared/clock.ts';
-import { DurationHistogram } from '@grapevine/shared/duration-histogram.ts';
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
-import type { Registry } from 'prom-client';
+import { Histogram, type Registry } from 'prom-client';
 import type { CheckedSegment } from './store/log-store.ts';
 
 /** Seconds, from the time on a loopback network to that of a node that was cut off. */
@@ -16,11 +15,12 @@ export function timeArrivals(
   clock: Clock,
   ownOrigin: string,
 ): (segments: readonly CheckedSegment[]) => void {
-  const seconds = new DurationHistogram(registry, {
+  const seconds = new Histogram({
     name: 'grapevine_arrival_seconds',
     help: "Time from the last publish in another node's segment to its flush here, by the clocks of both machines.",
     buckets,
-  }).series({});
+    registers: [registry],
+  });
   return (segments) => {
     const nowMs = clock.wallMs();
     for (const { head } of segments.map(({ segment }) => segment)) {

@@ -1,4 +1,3 @@
-import { DurationHistogram, type DurationSeries } from '@grapevine/shared/duration-histogram.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Logger } from 'pino';
 import { Counter, Gauge, Histogram, type Registry } from 'prom-client';
@@ -22,7 +21,7 @@ export class StoreHealth implements StoreObserver {
   readonly #recovered = new Set<() => void>();
   /** Start times of the unfinished writes, oldest first. */
   readonly #begun: number[] = [];
-  readonly #writes: DurationSeries;
+  readonly #writes: Histogram;
   readonly #bytes: Counter;
   readonly #transfers: Histogram;
   readonly #failures: Counter;
@@ -31,11 +30,12 @@ export class StoreHealth implements StoreObserver {
     this.#logger = logger;
     this.#stallMs = stallMs;
     const registers = [registry];
-    this.#writes = new DurationHistogram(registry, {
+    this.#writes = new Histogram({
       name: 'grapevine_store_write_seconds',
       help: 'Time from a write to the store until it is on disk.',
       buckets,
-    }).series({});
+      registers,
+    });
     this.#bytes = new Counter({
       name: 'grapevine_store_written_bytes_total',
       help: 'Bytes written to the journal.',

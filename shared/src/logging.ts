@@ -14,7 +14,7 @@ export interface LogOptions {
 /** Standard output (stdout(3)). */
 const standardOutput = 1;
 
-/** Creates a logger that writes one JSON object per line, with an ISO time. Headers with credentials are redacted. */
+/** Creates a logger that writes one JSON object per line, with an ISO time. Credentials in the member `headers` are redacted. */
 export function createLogger(options: LogOptions): Logger {
   const settings = {
     name: options.name,
@@ -23,7 +23,8 @@ export function createLogger(options: LogOptions): Logger {
     timestamp: pino.stdTimeFunctions.isoTime,
     formatters: { level: (label: string) => ({ level: label }) },
     redact: {
-      paths: ['*.authorization', '*.cookie', '*["grapevine-identity"]', '*["x-api-key"]'],
+      // Not `*.authorization`: a leading wildcard makes pino inspect every member, which triples the cost of a line.
+      paths: ['headers.authorization', 'headers.cookie', 'headers["grapevine-identity"]', 'headers["x-api-key"]'],
       censor: '[redacted]',
     },
   };
@@ -43,4 +44,18 @@ export async function flushLog(log: Logger): Promise<void> {
 export function outputOf(log: Logger): DestinationStream {
   // The symbol is documented by pino but missing in its types.
   return (log as unknown as { readonly [pino.symbols.streamSym]: DestinationStream })[pino.symbols.streamSym];
+}
+
+/** Longest path to log. */
+const loggedPathLength = 512;
+
+/** Returns the path of a request target for a log line. Queries are never logged, because they can contain private data. */
+export function loggedPath(target: string): string {
+  const query = target.indexOf('?');
+  return target.slice(0, query === -1 ? loggedPathLength : Math.min(query, loggedPathLength));
+}
+
+/** Rounds a duration for a log line to three decimal places. */
+export function loggedMs(ms: number): number {
+  return Math.round(ms * 1_000) / 1_000;
 }
