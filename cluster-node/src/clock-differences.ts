@@ -1,5 +1,6 @@
 import type { Clock } from '@grapevine/shared/clock.ts';
 import { hlcMs, maxForwardMs } from '@grapevine/shared/log/hlc.ts';
+import { LRUCache } from 'lru-cache';
 import type { Logger } from 'pino';
 import { Gauge, type Registry } from 'prom-client';
 import type { Replica } from './core/replica.ts';
@@ -17,13 +18,12 @@ const maxReported = 1_024;
  * each origin.
  */
 export function reportClockDifferences(clock: Clock, logger: Logger): (segments: readonly CheckedSegment[]) => void {
-  const reported = new Set<string>();
+  const reported = new LRUCache<string, true>({ max: maxReported });
   return (segments) => {
     const latestMs = clock.wallMs() + maxForwardMs;
     for (const { head } of segments.map(({ segment }) => segment)) {
       if (hlcMs(head.hlc) <= latestMs || reported.has(head.origin)) continue;
-      if (reported.size === maxReported) reported.clear();
-      reported.add(head.origin);
+      reported.set(head.origin, true);
       const aheadSeconds = Math.round((hlcMs(head.hlc) - latestMs + maxForwardMs) / 1_000);
       logger.warn(
         { origin: head.origin, aheadSeconds },

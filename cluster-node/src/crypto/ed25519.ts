@@ -20,6 +20,7 @@ import {
   type SignedHead,
 } from '@grapevine/shared/log/head.ts';
 import { pooledBytes } from '@grapevine/shared/log/pooled-bytes.ts';
+import { LRUCache } from 'lru-cache';
 import { libsodium } from './libsodium.ts';
 
 const signatureBytes = 64;
@@ -80,10 +81,10 @@ interface KnownKey {
   readonly key: KeyObject;
 }
 
-/** Keys that belong to their origins, by origin. Creating one takes a tenth of the time of verifying a signature. */
-const knownKeys = new Map<string, KnownKey>();
 /** More than the members of a large cluster. Each key takes less than 1 KiB. */
 const maxKnownKeys = 1_024;
+/** Keys that belong to their origins, by origin. Creating one takes a tenth of the time of verifying a signature. */
+const knownKeys = new LRUCache<string, KnownKey>({ max: maxKnownKeys });
 
 /** The public key of a head, or undefined if it does not belong to the origin. */
 function originKeyOf({ origin, publicKey }: SignedHead): KeyObject | undefined {
@@ -91,7 +92,6 @@ function originKeyOf({ origin, publicKey }: SignedHead): KeyObject | undefined {
   if (known !== undefined && equalBytes(known.bytes, publicKey)) return known.key;
   if (originIdOf(publicKey, sha256) !== origin) return undefined;
   const key = createPublicKey({ key: publicKey, format: 'raw-public', asymmetricKeyType: 'ed25519' });
-  if (knownKeys.size >= maxKnownKeys) knownKeys.clear();
   // Copied, because the head may be a view of a buffer that is used again.
   knownKeys.set(origin, { bytes: new Uint8Array(publicKey), key });
   return key;

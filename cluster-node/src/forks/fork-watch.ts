@@ -3,6 +3,7 @@ import type { Clock } from '@grapevine/shared/clock.ts';
 import type { Fork, Member, SignedHeadJson } from '@grapevine/shared/contracts/node-api.ts';
 import type { Stoppable } from '@grapevine/shared/lifecycle.ts';
 import type { Random } from '@grapevine/shared/random.ts';
+import { LRUCache } from 'lru-cache';
 import type { Logger } from 'pino';
 import { ProvenTree } from '../damage/proven-tree.ts';
 import type { LogChecks } from '../damage/read-segment.ts';
@@ -67,7 +68,7 @@ export class ForkWatch implements Stoppable {
   /** Origins of peers that may have a fork or damage. */
   readonly #suspects = new Set<string>();
   /** When each process of a peer was last compared. */
-  readonly #comparedMs = new Map<string, number>();
+  readonly #comparedMs = new LRUCache<string, number>({ max: maxRemembered });
   #nextRandomMs = Number.NEGATIVE_INFINITY;
   #timer: NodeJS.Timeout | undefined;
   #running: Promise<void> | undefined;
@@ -234,10 +235,7 @@ export class ForkWatch implements Stoppable {
   }
 
   #remember(peer: Member): void {
-    this.#comparedMs.delete(processOf(peer));
     this.#comparedMs.set(processOf(peer), this.#parts.clock.monotonicMs());
-    const [oldest] = this.#comparedMs.keys();
-    if (this.#comparedMs.size > maxRemembered && oldest !== undefined) this.#comparedMs.delete(oldest);
   }
 }
 

@@ -2,6 +2,7 @@ import { encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
 import type { JsonSchema, SetSchemaRequest, SetSchemaResponse } from '@grapevine/shared/contracts/message-schema.ts';
 import type { Draft } from '@grapevine/shared/contracts/node-api.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { LRUCache } from 'lru-cache';
 import type { EntryDraft } from '../core/writer.ts';
 import type { PublishOutcome } from '../node-service.ts';
 import type { WriteConcern } from '../publisher.ts';
@@ -23,7 +24,7 @@ export class MessageSchemas {
   readonly #schemas: TopicSchemas;
   readonly #write: (record: EntryDraft, concern: WriteConcern) => Promise<PublishOutcome>;
   /** By the places of their records, least recently used first. */
-  readonly #validators = new Map<string, Validator>();
+  readonly #validators = new LRUCache<string, Validator>({ max: maxValidators });
   /** Messages that did not match. */
   mismatches = 0;
   #compiler: Compiler | undefined;
@@ -118,14 +119,11 @@ export class MessageSchemas {
   }
 
   #validatorOf(schema: SchemaVersion): Validator {
-    const place = placeOf(schema);
-    const validator = this.#validators.get(place) ?? this.#tryToCompile(schema);
+    const validator = this.#validators.get(placeOf(schema)) ?? this.#tryToCompile(schema);
     if (validator === undefined) {
       const detail = `This node cannot check messages for ${schema.pattern}: a later release has written its schema.`;
       throw new GrapevineError('UNAVAILABLE', detail, { retryAfterSeconds: 1 });
     }
-    this.#validators.delete(place);
-    this.#validators.set(place, validator);
     return validator;
   }
 
@@ -134,8 +132,6 @@ export class MessageSchemas {
     try {
       const validator = this.#compiler?.compile(version.schema);
       if (validator === undefined) return undefined;
-      const [oldest] = this.#validators.keys();
-      if (oldest !== undefined && this.#validators.size >= maxValidators) this.#validators.delete(oldest);
       this.#validators.set(placeOf(version), validator);
       return validator;
     } catch {

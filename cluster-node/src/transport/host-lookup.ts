@@ -3,6 +3,7 @@ import { lookup as systemLookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import type { Clock } from '@grapevine/shared/clock.ts';
 import { isOneMachine } from '@grapevine/shared/registry/one-machine.ts';
+import { LRUCache } from 'lru-cache';
 
 export type LookupCallback = (error: NodeJS.ErrnoException | null, address: string, family: number) => void;
 
@@ -35,9 +36,9 @@ const maxHosts = 1_024;
 export class HostLookup {
   readonly #resolve: Resolve;
   readonly #clock: Clock;
-  readonly #results = new Map<string, { readonly untilMs: number; readonly result: Promise<LookupAddress> }>();
+  readonly #results = new LRUCache<string, { untilMs: number; result: Promise<LookupAddress> }>({ max: maxHosts });
   /** IP addresses that were checked, in the form that the socket needs. */
-  readonly #addresses = new Map<string, LookupAddress>();
+  readonly #addresses = new LRUCache<string, LookupAddress>({ max: maxHosts });
 
   constructor(resolve: Resolve, clock: Clock) {
     this.#resolve = resolve;
@@ -77,7 +78,6 @@ export class HostLookup {
       );
       return;
     }
-    if (this.#addresses.size === maxHosts) this.#addresses.clear();
     this.#addresses.set(host, result);
     callback(null, address, family);
   }
@@ -87,12 +87,7 @@ export class HostLookup {
     const known = this.#results.get(host);
     if (known !== undefined && now < known.untilMs) return known.result;
     const result = this.#resolve(host, family);
-    this.#results.delete(host);
     this.#results.set(host, { untilMs: now + cacheMs, result });
-    for (const oldest of this.#results.keys()) {
-      if (this.#results.size <= maxHosts) break;
-      this.#results.delete(oldest);
-    }
     return result;
   }
 }

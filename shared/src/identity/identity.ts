@@ -1,4 +1,5 @@
 import { createHmac, timingSafeEqual } from 'node:crypto';
+import { LRUCache } from 'lru-cache';
 import type { Clock } from '../clock.ts';
 import { fromBase64Url, toBase64Url } from '../contracts/base64url.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
@@ -94,7 +95,7 @@ export class IdentityVerifier {
   readonly #audience: Audience;
   readonly #clock: Clock;
   /** Headers that are already verified: callers reuse each one for some seconds. */
-  readonly #verified = new Map<string, VerifiedHeader>();
+  readonly #verified = new LRUCache<string, VerifiedHeader>({ max: maxVerified });
 
   constructor(keys: IdentityKeys, audience: Audience, clock: Clock) {
     this.#keys = keys;
@@ -140,7 +141,6 @@ export class IdentityVerifier {
     const payload = decodePayload(new TextDecoder().decode(fromBase64Url(encoded)));
     if (payload.aud !== this.#audience) throw refused(`an identity header for ${payload.aud}`);
     const verified = { identity: { subject: payload.sub, scopes: payload.scp }, madeMs: payload.iat, key };
-    if (this.#verified.size >= maxVerified) this.#verified.clear();
     this.#verified.set(header, verified);
     return verified;
   }
