@@ -1,10 +1,9 @@
 import type { Clock } from '@grapevine/shared/clock.ts';
-import { DurationHistogram } from '@grapevine/shared/duration-histogram.ts';
 import type { HttpRequest, WatchedResponse } from '@grapevine/shared/http/http-exchange.ts';
 import { RequestLog } from '@grapevine/shared/http/request-log.ts';
 import type { RequestHandler } from 'express';
 import type { Logger } from 'pino';
-import type { Registry } from 'prom-client';
+import { Histogram, type Registry } from 'prom-client';
 
 /** From responses out of memory to the longest timeout of a publish. */
 const secondsBuckets = [0.002, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30];
@@ -19,14 +18,16 @@ export interface ObservedRequest {
 /** Logs every finished request and records its duration. */
 export class RequestObserver {
   readonly #requests: RequestLog;
-  readonly #seconds: DurationHistogram;
+  readonly #seconds: Histogram<'method' | 'route' | 'status'>;
 
   constructor(log: Logger, clock: Clock, registry: Registry) {
     this.#requests = new RequestLog(log, clock);
-    this.#seconds = new DurationHistogram(registry, {
+    this.#seconds = new Histogram({
       name: 'grapevine_http_request_duration_seconds',
       help: 'Time from the request line to the end of the response, by route.',
       buckets: secondsBuckets,
+      labelNames: ['method', 'route', 'status'],
+      registers: [registry],
     });
   }
 

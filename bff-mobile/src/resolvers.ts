@@ -6,7 +6,6 @@ import { encodeCursor, readingPlace } from '@grapevine/shared/contracts/cursor.t
 import { defaultContentType } from '@grapevine/shared/contracts/media-type.ts';
 import type { DraftInput, Message, SyncResponse, Topic } from '@grapevine/shared/contracts/node-api.ts';
 import type { MessageProof } from '@grapevine/shared/contracts/proof.ts';
-import { isoTime } from '@grapevine/shared/iso-time.ts';
 import { hlcHexMs } from '@grapevine/shared/log/hlc.ts';
 import { endOfTopic } from './contract/requests.ts';
 
@@ -134,5 +133,5 @@ function messageView({ hlc, contentType, headers, ...message }: Message) {
 }
 
 function timeOf(hlc: string): string {
-  return isoTime(hlcHexMs(hlc));
+  return new Date(hlcHexMs(hlc)).toISOString();
 }

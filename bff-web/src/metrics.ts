@@ -1,6 +1,5 @@
-import { DurationHistogram } from '@grapevine/shared/duration-histogram.ts';
 import type { ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
-import { Counter, Gauge, type Registry } from 'prom-client';
+import { Counter, Gauge, Histogram, type Registry } from 'prom-client';
 import type { OperationKind } from './operation-checks.ts';
 
 /** Seconds, from responses out of memory to the longest timeout of a publish. */
@@ -8,7 +7,7 @@ const buckets = [0.002, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10,
 
 /** The metrics of this service. */
 export class WebMetrics {
-  readonly #requests: DurationHistogram;
+  readonly #requests: Histogram<'method' | 'status'>;
   readonly #operations: Counter<'type'>;
   readonly #errors: Counter<'code'>;
   readonly #lookUps: Counter<'outcome'>;
@@ -23,10 +22,12 @@ export class WebMetrics {
       labelNames: ['outcome'],
       registers,
     });
-    this.#requests = new DurationHistogram(registry, {
+    this.#requests = new Histogram({
       name: 'grapevine_http_request_duration_seconds',
       help: 'Time from the request line to the end of the response; for subscriptions, their whole duration.',
       buckets,
+      labelNames: ['method', 'status'],
+      registers,
     });
     this.#operations = new Counter({
       name: 'grapevine_graphql_operations_total',

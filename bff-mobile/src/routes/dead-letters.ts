@@ -1,6 +1,5 @@
 import { type DeadLetter, listDeadLetters, redrive } from '@grapevine/shared/cluster-client/dead-letters.ts';
 import { parseInput } from '@grapevine/shared/http/parse.ts';
-import { isoTime } from '@grapevine/shared/iso-time.ts';
 import type { Router } from 'express';
 import type { z } from 'zod';
 import { noQuerySchema, queueQuerySchema } from '../contract/requests.ts';
@@ -39,5 +38,10 @@ export function serveRedrive(router: Router, ports: ResourcePorts): void {
 }
 
 function letterView({ failedMs, originalId, key, ...letter }: DeadLetter): z.output<typeof deadLetterSchema> {
-  return { ...letter, failedAt: isoTime(failedMs), originalId: originalId ?? undefined, key: key ?? undefined };
+  return {
+    ...letter,
+    failedAt: new Date(failedMs).toISOString(),
+    originalId: originalId ?? undefined,
+    key: key ?? undefined,
+  };
 }

@@ -7,7 +7,6 @@ import {
 } from '@grapevine/shared/contracts/queue-api.ts';
 import { topicOfSegment } from '@grapevine/shared/contracts/topic-name.ts';
 import { parseInput } from '@grapevine/shared/http/parse.ts';
-import { isoTime } from '@grapevine/shared/iso-time.ts';
 import type { Request, Router } from 'express';
 import type { z } from 'zod';
 import {
@@ -110,7 +109,7 @@ async function stateOf({ client, caller }: Context, group: string): Promise<z.ou
 function groupView(summary: GroupSummary): z.output<typeof groupSchema> {
   const { group: name, topics, isOrdered: ordered, isPaused: paused, oldestMs, ...others } = summary;
   const { maxAttempts, maxInFlight, owner, depth, inFlight, retrying, deadLetters } = others;
-  const oldestAt = oldestMs === null ? null : isoTime(oldestMs);
+  const oldestAt = oldestMs === null ? null : new Date(oldestMs).toISOString();
   const figures = { owner, depth, oldestAt, inFlight, retrying, deadLetters };
   return { name, topics, ordered, maxAttempts, maxInFlight, paused, ...figures };
 }
@@ -124,7 +123,7 @@ function messageView(message: WaitingMessage): z.output<typeof unsettledMessageS
   return {
     ...others,
     key: key ?? undefined,
-    publishedAt: isoTime(publishedMs),
-    until: atMs === undefined ? undefined : isoTime(Math.round(atMs)),
+    publishedAt: new Date(publishedMs).toISOString(),
+    until: atMs === undefined ? undefined : new Date(Math.round(atMs)).toISOString(),
   };
 }

@@ -4,7 +4,6 @@ import { nameInSegment } from '@grapevine/shared/contracts/topic-name.ts';
 import { topicPatternSchema } from '@grapevine/shared/contracts/topic-pattern.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { parseInput } from '@grapevine/shared/http/parse.ts';
-import { isoTime } from '@grapevine/shared/iso-time.ts';
 import { hlcHexMs } from '@grapevine/shared/log/hlc.ts';
 import type { Request, Response, Router } from 'express';
 import type { z } from 'zod';
@@ -107,5 +106,5 @@ function patternOf(request: Request): string {
 }
 
 function infoOf({ pattern, version, author, hlc }: SchemaInfo): z.output<typeof schemaInfoSchema> {
-  return { pattern, version, author, at: isoTime(hlcHexMs(hlc)) };
+  return { pattern, version, author, at: new Date(hlcHexMs(hlc)).toISOString() };
 }

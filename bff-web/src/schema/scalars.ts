@@ -1,4 +1,3 @@
-import { isoTime } from '@grapevine/shared/iso-time.ts';
 import { GraphQLError, Kind, type ValueNode } from 'graphql';
 import { z } from 'zod';
 import { builder } from './builder.ts';
@@ -13,7 +12,7 @@ builder.scalarType('BigInt', {
 
 builder.scalarType('DateTime', {
   description: 'A time in RFC 3339 format; in responses in UTC with milliseconds.',
-  serialize: (value) => isoTime(value),
+  serialize: (value) => new Date(value).toISOString(),
   parseValue: (value) => {
     const text = momentSchema.safeParse(value);
     if (text.success) return new Date(text.data);

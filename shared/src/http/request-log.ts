@@ -1,16 +1,16 @@
 import type { Logger } from 'pino';
 import type { Clock } from '../clock.ts';
-import { LogLines, msMember, pathMember, textMember } from '../log-lines.ts';
+import { loggedMs, loggedPath } from '../logging.ts';
 import type { HttpRequest, WatchedResponse } from './http-exchange.ts';
 import { requestIdOf } from './problem-handler.ts';
 
 /** Logs one line for every finished request. */
 export class RequestLog {
-  readonly #lines: LogLines;
+  readonly #logger: Logger;
   readonly #clock: Clock;
 
-  constructor(log: Logger, clock: Clock) {
-    this.#lines = new LogLines(log, clock);
+  constructor(logger: Logger, clock: Clock) {
+    this.#logger = logger;
     this.#clock = clock;
   }
 
@@ -30,16 +30,9 @@ export class RequestLog {
       const ms = this.#clock.monotonicMs() - startedMs;
       const isComplete = response.writableFinished;
       const principal = over(isComplete ? String(response.statusCode) : 'aborted', ms);
-      if (!this.#lines.enabled) return;
-      this.#lines.print(
-        textMember('requestId', requestIdOf(request)) +
-          textMember('method', method) +
-          pathMember(url) +
-          `,"status":${isComplete ? response.statusCode : '"aborted"'}` +
-          msMember('ms', ms) +
-          textMember('principal', principal),
-        'request',
-      );
+      const status = isComplete ? response.statusCode : 'aborted';
+      const requestId = requestIdOf(request);
+      this.#logger.info({ requestId, method, path: loggedPath(url), status, ms: loggedMs(ms), principal }, 'request');
     });
   }
 }
