@@ -300,7 +300,13 @@ export class SimProcess {
   #startUpkeep(store: IndexedLogStore): void {
     const { settings } = this.#world;
     const { clock } = this.#machine;
-    const simulatedClock: Clock = { wallMs: () => clock.now().wallMs, monotonicMs: () => clock.now().monotonicMs };
+    const simulatedClock: Clock = {
+      wallMs: () => clock.now().wallMs,
+      monotonicMs: () => clock.now().monotonicMs,
+      setTimer: () => {
+        throw new Error('the simulator schedules upkeep itself');
+      },
+    };
     const eraser = eraserOf(store, simulatedClock);
     const closer = new LogCloser({
       replica: this.replica,

@@ -20,6 +20,7 @@ export function countSuspensions(clock: Clock, uptimeMs: () => number): Clock {
   let readMs = Number.NEGATIVE_INFINITY;
   return {
     wallMs: () => clock.wallMs(),
+    setTimer: (callback, ms) => clock.setTimer(callback, ms),
     monotonicMs: () => {
       const nowMs = clock.monotonicMs();
       const jumpMs = clock.wallMs() - nowMs - wallAheadMs;
