@@ -129,6 +129,57 @@ test('new messages are copied if the source has lost only those that a killed ro
   assert.deepEqual(cluster.bodiesIn('from-nats/orders/eu'), ['kept', 'lost', 'new']);
 });
 
+/** Like a stream of JetStream: it notices that the message at a position is another one than the route remembers. */
+function streamOf(all: readonly SourceMessage[]) {
+  return async (at: Start): Promise<Source> => {
+    const isLost = at.mark !== undefined && all[Number(at.position) - 1]?.mark !== at.mark;
+    return isLost ? { ...sourceOf(all, { position: '1' }), isRenumbered: true } : sourceOf(all, at);
+  };
+}
+
+/** Runs a route that release 0.2.0 began after the first message, and loses its saves as a kill would. */
+async function copyUnsaved(cluster: MemoryCluster, all: readonly SourceMessage[]) {
+  await cluster.publishAll([{ topic: 'bridge/test', key: 'position', body: { place, position: '1' } }]);
+  const route = cluster.startRoute(streamOf(all));
+  routes.push(route);
+  await until('all are copied', async () => (await route.report()).position === all.at(-1).position);
+  await route.stop();
+}
+
+test('a route of release 0.2.0 copies new messages if the source has lost only those after its last save', async () => {
+  const cluster = new MemoryCluster();
+  await copyUnsaved(cluster, [messageOf(1, 'kept'), messageOf(2, 'lost')]);
+  await copyUnsaved(cluster, [messageOf(1, 'kept'), { ...messageOf(2, 'new'), mark: 'another' }]);
+  assert.deepEqual(cluster.bodiesIn('copies'), ['lost', 'new']);
+});
+
+test('a route of release 0.2.0 notices the loss of what only a faster instance had copied', async () => {
+  const cluster = new MemoryCluster();
+  const kept = Array.from({ length: 9 }, (_, i) => messageOf(i + 1, 'kept'));
+  const slow = Promise.withResolvers();
+  await cluster.publishAll([{ topic: 'bridge/test', key: 'position', body: { place, position: '1' } }]);
+  const lagging = cluster.startRoute(async (at) => {
+    const source = await streamOf(kept)(at);
+    return { ...source, next: () => slow.promise.then(source.next) };
+  });
+  routes.push(lagging);
+  await until('it is connected', async () => (await lagging.report()).position);
+  await copyUnsaved(cluster, [...kept, messageOf(10, 'lost')]);
+  slow.resolve();
+  await until('it has followed', async () => (await lagging.report()).position === '9');
+  await lagging.stop();
+  await copyUnsaved(cluster, [...kept, { ...messageOf(10, 'new'), mark: 'another' }]);
+  assert.equal(cluster.bodiesIn('copies').at(-1), 'new');
+});
+
+test('a route of release 0.2.0 stores nothing twice after a kill if its source has lost nothing', async () => {
+  const cluster = new MemoryCluster();
+  const all = [messageOf(1, 'one'), messageOf(2, 'two'), messageOf(3, 'three')];
+  await copyUnsaved(cluster, all.slice(0, 2));
+  await copyUnsaved(cluster, all);
+  assert.deepEqual(cluster.bodiesIn('copies'), ['two', 'three']);
+});
+
 test('a stream that begins again is copied again, also with the same positions and marks', async () => {
   const cluster = new MemoryCluster();
   const all = [messageOf(1, 'tick')];

@@ -5,13 +5,14 @@ import type { Stoppable } from '@grapevine/shared/lifecycle.ts';
 import type { Random } from '@grapevine/shared/random.ts';
 import type { Logger } from 'pino';
 import { clusterName } from './cluster-name.ts';
+import { CopyIntents } from './copy-intents.ts';
 import { InOrderPublisher } from './in-order-publisher.ts';
 import { IncomingDrafts } from './incoming-drafts.ts';
 import type { RouteMetrics } from './route-metrics.ts';
 import { RouteRun } from './route-run.ts';
 import type { Health } from './route-state.ts';
 import { type Progress, progressAt, SavedPosition } from './saved-position.ts';
-import type { Source, Start } from './source.ts';
+import type { Copied, Source, Start } from './source.ts';
 
 export interface IncomingPorts {
   readonly grapevine: Pick<Grapevine, 'messages' | 'publish' | 'publishAll'>;
@@ -42,6 +43,7 @@ export class IncomingRoute implements Stoppable {
   readonly #config: IncomingConfig;
   readonly #ports: IncomingPorts;
   readonly #run: RouteRun;
+  readonly #intents: CopyIntents;
   /** Where a new route begins. */
   #start: Start;
   #progress: Progress | undefined;
@@ -51,6 +53,7 @@ export class IncomingRoute implements Stoppable {
     this.name = name;
     this.#config = config;
     this.#ports = ports;
+    this.#intents = new CopyIntents(`bridge/${name}`);
     this.#start = startOf(config.start);
     this.#run = new RouteRun(name, ports, (run) => this.#copy(run));
   }
@@ -74,6 +77,7 @@ export class IncomingRoute implements Stoppable {
     const topic = `bridge/${this.name}`;
     const saved = await SavedPosition.read(topic, grapevine, clock);
     const before = saved.resume(this.#progress);
+    const hasLostCopied = await this.#hasLost(await this.#intents.readAfter(before, grapevine));
     const source = await openSource(before ?? start);
     // A source that waits for messages ends its wait when it is closed.
     const close = (): void => void source.close().catch(() => undefined);
@@ -84,7 +88,7 @@ export class IncomingRoute implements Stoppable {
         await publisher.publishOwn(saved.drafts(progress), signal);
         this.#progress = progress;
       };
-      let progress = progressAt(source, before);
+      let progress = progressAt(source, before, source.isRenumbered || hasLostCopied);
       await advance(progress);
       const drafts = new IncomingDrafts(progress, this.#config.topic, cluster);
       for (let reading = source.next(); !signal.aborted; ) {
@@ -93,6 +97,7 @@ export class IncomingRoute implements Stoppable {
         reading = source.next();
         reading.catch(() => undefined);
         const publications = drafts.draftsOf(messages);
+        await publisher.publishOwn(this.#intents.drafts(progress, messages.at(-1)), signal);
         const rejected = await publisher.publish(publications, signal);
         metrics.count(this.name, 'copied', publications.length - rejected);
         metrics.count(this.name, 'rejected', rejected);
@@ -106,6 +111,14 @@ export class IncomingRoute implements Stoppable {
       signal.removeEventListener('abort', close);
       close();
     }
+  }
+
+  /** Whether the stream has lost this message, so that another one can get its position. */
+  async #hasLost(message: Copied | undefined): Promise<boolean> {
+    if (message === undefined) return false;
+    const source = await this.#ports.openSource(message);
+    await source.close();
+    return source.isRenumbered;
   }
 }
 

@@ -46,7 +46,7 @@ export class MemoryCluster {
   }
 
   async messages(topic: string): Promise<never> {
-    const newest = this.in(topic).slice(-1);
+    const newest = [...new Map(this.in(topic).map((one) => [one.key, one])).values()];
     return { messages: newest.map((one) => ({ ...one, createdAt: new Date() })) } as never;
   }
 

@@ -6,6 +6,7 @@ import {
   type Queue,
   RetryLater,
 } from '@grapevine/client/connect.ts';
+import { jitteredBackoffMs } from '@grapevine/shared/backoff.ts';
 import type { Clock } from '@grapevine/shared/clock.ts';
 import { pause } from '@grapevine/shared/cluster-client/pause.ts';
 import type { OutgoingConfig } from '@grapevine/shared/config/schema.ts';
@@ -13,7 +14,7 @@ import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type { Stoppable } from '@grapevine/shared/lifecycle.ts';
 import type { Random } from '@grapevine/shared/random.ts';
 import type { Logger } from 'pino';
-import { backoffMs } from './backoff.ts';
+import { routeBackoff } from './backoff.ts';
 import { clusterName } from './cluster-name.ts';
 import { placeOfTopic, placesIn } from './path.ts';
 import type { RouteMetrics } from './route-metrics.ts';
@@ -132,7 +133,7 @@ export class OutgoingRoute implements Stoppable {
         }
         this.#stuck.add(job);
         state.failed(error);
-        await pause(backoffMs(attempt, random), AbortSignal.any([signal, job.signal]));
+        await pause(jitteredBackoffMs(routeBackoff, attempt, random), AbortSignal.any([signal, job.signal]));
         if (signal.aborted) throw new RetryLater('the bridge stopped before the message was copied', 0);
         if (job.signal.aborted) throw error;
       }

@@ -1,8 +1,9 @@
+import { jitteredBackoffMs } from '@grapevine/shared/backoff.ts';
 import { pause } from '@grapevine/shared/cluster-client/pause.ts';
 import type { Stoppable } from '@grapevine/shared/lifecycle.ts';
 import type { Random } from '@grapevine/shared/random.ts';
 import type { Logger } from 'pino';
-import { backoffMs } from './backoff.ts';
+import { routeBackoff } from './backoff.ts';
 import type { RouteMetrics } from './route-metrics.ts';
 import { RouteState } from './route-state.ts';
 
@@ -58,7 +59,7 @@ export class RouteRun implements Stoppable {
       } catch (error) {
         if (this.signal.aborted) return;
         this.state.failed(error);
-        await pause(backoffMs(this.#attempt, this.#ports.random), this.signal);
+        await pause(jitteredBackoffMs(routeBackoff, this.#attempt, this.#ports.random), this.signal);
         this.#attempt += 1;
       }
     }

@@ -25,7 +25,7 @@ const progressSchema = z
 export type Progress = Readonly<z.output<typeof progressSchema>>;
 
 /** Returns the progress with which a route begins to read a source. New messages never get the idempotency keys of copied ones. */
-export function progressAt({ place, start, isRenumbered }: Source, before: Progress | undefined): Progress {
+export function progressAt({ place, start }: Source, before: Progress | undefined, isRenumbered: boolean): Progress {
   const { keyPlace = place, hasMarkedKeys = true, renumberings = 0 } = before ?? {};
   const progress = { place, ...start, keyPlace, hasMarkedKeys, renumberings };
   if (!isRenumbered) return progress;
