@@ -100,7 +100,7 @@ test('with requireAcks, too few copies are an error in every way to publish', as
 async function serviceRequests(): Promise<number> {
   const metrics = await (await fetch(`${cluster.admin}/metrics`)).text();
   const counts = metrics.matchAll(
-    /^grapevine_gateway_request_seconds_count\{route="service-messages",status="2xx".*\} (\d+)$/gm,
+    /^grapevine_gateway_request_seconds_count\{.*route="service-messages",status="2xx".*\} (\d+)$/gm,
   );
   return [...counts].reduce((sum, [, count]) => sum + Number(count), 0);
 }
