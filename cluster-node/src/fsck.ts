@@ -13,7 +13,7 @@ import type { KeyValueReader } from './store/key-value.ts';
 import { LmdbKeyValue, requireDatabase } from './store/lmdb-key-value.ts';
 import { checkSchema } from './store/schema.ts';
 import { originsIn } from './store/stored-log.ts';
-import { readUnsigned } from './store/unsigned-segment.ts';
+import { readUnsigned } from './unsigned-commit.ts';
 
 export interface FsckReport {
   readonly origins: readonly OriginReport[];

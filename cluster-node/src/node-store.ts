@@ -13,7 +13,7 @@ import { LmdbKeyValue } from './store/lmdb-key-value.ts';
 import type { LogStore } from './store/log-store.ts';
 import { checkSchema } from './store/schema.ts';
 import { type StoreObserver, silentObserver } from './store/store-observer.ts';
-import { unsignedPlace } from './store/unsigned-segment.ts';
+import { unsignedPlace } from './unsigned-commit.ts';
 import { IndexedLogStore } from './views/indexed-log-store.ts';
 import type { RequestedErasures } from './views/requested-erasures.ts';
 import type { TopicSchemas } from './views/topic-schemas.ts';
@@ -67,7 +67,7 @@ export async function openNodeStore(dataDir: string, observer: StoreObserver = s
       readEntry: (origin, firstSeq, seq) => store.views.readable(origin, firstSeq, seq)?.entry,
       erasures: store.erasures,
       usedBytes: () => database.usedBytes,
-      // A crash may have left a copy of a text there.
+      // A crash of release 0.2.0 may have left a copy of a text there.
       wipe: (places, stop) => data.wipe([...places, unsignedPlace], stop),
       schemas: store.schemas,
       close: async () => {

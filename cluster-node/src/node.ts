@@ -112,12 +112,7 @@ export class ClusterNode implements NodeService, Stoppable {
     this.log = store;
     this.views = views;
     this.bodies = parts.bodies;
-    this.replica = new Replica(options, {
-      ...ports,
-      verifier,
-      log: store,
-      writeAhead: (unsigned) => store.writeAhead(unsigned),
-    });
+    this.replica = new Replica(options, { ...ports, verifier, log: store });
     this.schemas = new MessageSchemas(parts.schemas, (record, concern) => this.#writeRecord(record, concern));
     this.#publisher = new Publisher({
       origin: this.origin,

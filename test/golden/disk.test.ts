@@ -24,7 +24,6 @@ import { type Change, tables } from '@grapevine/cluster-node/store/key-value.ts'
 import { everything } from '@grapevine/cluster-node/store/keys.ts';
 import type { CheckedSegment } from '@grapevine/cluster-node/store/log-store.ts';
 import { putQuarantined } from '@grapevine/cluster-node/store/quarantine.ts';
-import { readUnsigned } from '@grapevine/cluster-node/store/unsigned-segment.ts';
 import { MemoryLogStore } from '@grapevine/cluster-node/views/memory-log-store.ts';
 import { allRecords } from '@grapevine/cluster-node/views/state-records.ts';
 import { withoutBody } from '@grapevine/cluster-node/wire/archived-record.ts';
@@ -141,18 +140,6 @@ test('segments, tables and journalled changes have the bytes that they always ha
   const now = await observed();
   const golden = schema.parse(JSON.parse(readFileSync(file, 'utf8')));
   assert.deepEqual(now, golden);
-});
-
-test('an unsigned segment is stored in the place and form that it always had', async () => {
-  const { segment } = new OriginLog('early').segment([{ topic: 'a' }, { topic: 'b', idempotencyKey: 'k' }]);
-  // Its header is blank.
-  const value = segment.bytes.slice().fill(0, 0, 167);
-  const { disk } = await MemoryLogStore.open(fastTreeHash);
-  await disk.write([{ table: 'meta', key: Buffer.from('unsigned'), value }]);
-  assert.deepEqual(
-    readUnsigned(disk).map(({ seq, topic }) => `${seq} ${topic}`),
-    ['0 a', '1 b'],
-  );
 });
 
 test('golden segment and changes can be read', () => {

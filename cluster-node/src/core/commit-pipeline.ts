@@ -1,5 +1,4 @@
 import type { CheckedSegment } from '../store/log-store.ts';
-import type { WriteAhead } from './ports.ts';
 import type { PlacedPublish, Writer } from './writer.ts';
 
 /**
@@ -24,14 +23,12 @@ interface PendingCommit {
 export class CommitPipeline {
   readonly #writer: Writer;
   readonly #ownOrigin: string;
-  readonly #writeAhead: WriteAhead | undefined;
   #staged: CheckedSegment[] = [];
   #stagedBytes = 0;
   #inFlight: PendingCommit[] = [];
   #nextCommitId = 1;
 
-  constructor(writer: Writer, ownOrigin: string, writeAhead?: WriteAhead) {
-    this.#writeAhead = writeAhead;
+  constructor(writer: Writer, ownOrigin: string) {
     this.#writer = writer;
     this.#ownOrigin = ownOrigin;
   }
@@ -71,11 +68,8 @@ export class CommitPipeline {
   next(wallMs: number, mayWrite: boolean): { commitId: number; segments: readonly CheckedSegment[] } | undefined {
     if (this.#inFlight.length >= maxInFlight || this.#mayGrow()) return undefined;
     if (this.#staged.length === 0 && this.#writer.queueBytes === 0) return undefined;
-    const writeAhead = this.idle ? this.#writeAhead : undefined;
     const foreign = this.#takeStaged();
-    const { segments: own, placed } = mayWrite
-      ? this.#writer.write(wallMs, maxCommitBytes, writeAhead)
-      : nothingWritten;
+    const { segments: own, placed } = mayWrite ? this.#writer.write(wallMs, maxCommitBytes) : nothingWritten;
     const segments = [...foreign, ...own];
     if (segments.length === 0) return undefined;
     const commit = { commitId: this.#nextCommitId++, segments, placed };

@@ -3,11 +3,8 @@ import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { Random } from '@grapevine/shared/random.ts';
 import type { LogStore } from '../store/log-store.ts';
 
-/** The part of the log that the core reads. It writes through `commit` effects, which `WriteAhead` may announce. */
+/** The part of the log that the core reads. It writes through `commit` effects. */
 export type LogReader = Pick<LogStore, 'heads' | 'segmentsFrom' | 'tree' | 'closedLogs'>;
-
-/** Learns of the only segment of a commit before it is signed. It is a hint for the disk: the effect follows in the same step. */
-export type WriteAhead = LogStore['writeAhead'];
 
 /** The time on both clocks, passed to the core with every event. */
 export interface Now {
@@ -22,5 +19,4 @@ export interface CorePorts {
   readonly verifier: HeadVerifier;
   readonly signer: HeadSigner;
   readonly random: Random;
-  readonly writeAhead?: WriteAhead;
 }

@@ -1,8 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { closedLogsTopic, erasuresTopic, queuesTopic } from '@grapevine/shared/log/internal-topics.ts';
 import fc from 'fast-check';
-import { unsignedEntries } from '../wire/segment.ts';
 import { draft, TestOrigin, tipsOver } from './origin.fixture.ts';
 
 describe('the writer', () => {
@@ -47,23 +45,6 @@ describe('the writer', () => {
     }
     const tickets = (): number[] => writer.write(0, 5_000).placed.map(({ ticket }) => ticket);
     assert.deepEqual([tickets(), tickets(), tickets()], [[0, 1], [2], []]);
-  });
-
-  it('announces a segment before signing it, if it is the only one and has records of the queues, and no others', () => {
-    const { writer } = new TestOrigin(1);
-    const announced = (topic: string, other: string, ...bodies: number[]) => {
-      const seqs: number[][] = [];
-      writer.offer({ ticket: 1, drafts: [{ ...draft(), topic: other }], acks: 1, deadlineMs: 0 });
-      const drafts = bodies.map((bytes) => ({ ...draft(bytes), topic }));
-      writer.offer({ ticket: 2, drafts, acks: 1, deadlineMs: 0, isRecord: topic !== 'a' });
-      writer.write(0, 1e6, (unsigned) => seqs.push(unsignedEntries(unsigned).map(({ seq }) => seq)));
-      return seqs;
-    };
-    assert.deepEqual(announced(queuesTopic, 'a', 10), [[0, 1]]);
-    assert.deepEqual(announced('a', 'a', 10), []);
-    assert.deepEqual(announced(queuesTopic, 'a', 40_000, 40_000), []);
-    assert.deepEqual(announced(closedLogsTopic, 'a', 10), []);
-    assert.deepEqual(announced(queuesTopic, erasuresTopic, 10), []);
   });
 
   it('rejects publishes that do not fit into its queue, but never the only one', () => {

@@ -2,12 +2,10 @@ import { toHex } from '@grapevine/shared/log/bytes.ts';
 import type { Entry } from '@grapevine/shared/log/entry.ts';
 import type { HeadSigner } from '@grapevine/shared/log/head.ts';
 import { type HybridClock, hlcToHex } from '@grapevine/shared/log/hlc.ts';
-import { isInternalTopic, queuesTopic } from '@grapevine/shared/log/internal-topics.ts';
 import { hashAt } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { CheckedSegment } from '../store/log-store.ts';
 import { maxSegmentRecords } from '../wire/segment.ts';
 import type { LogTips } from './log-tips.ts';
-import type { WriteAhead } from './ports.ts';
 import { signSegment } from './sign-segment.ts';
 
 /** A message that a client publishes, before it has a position in a log. */
@@ -104,21 +102,14 @@ export class Writer {
 
   /**
    * Returns signed segments for queued publishes, up to `maxBytes` of entries, and these publishes with their
-   * placements. The drafts of one publish are never split over two calls. Calls `writeAhead` if there is only one segment, and it
-   * contains records of the queues.
+   * placements. The drafts of one publish are never split over two calls.
    */
-  write(
-    wallMs: number,
-    maxBytes: number,
-    writeAhead?: WriteAhead,
-  ): { segments: CheckedSegment[]; placed: PlacedPublish[] } {
+  write(wallMs: number, maxBytes: number): { segments: CheckedSegment[]; placed: PlacedPublish[] } {
     const taken = this.#dequeue(maxBytes);
     const placements: Placement[] = [];
-    const groups = groupForSegments(taken);
-    const isAhead = groups.length === 1 && groups.every(mayWriteAhead);
-    const segments = groups.map((group) => {
+    const segments = groupForSegments(taken).map((group) => {
       const entries = this.#entriesOf(group, wallMs);
-      const checked = signSegment(entries, this.#signer, this.#tips, isAhead ? writeAhead : undefined);
+      const checked = signSegment(entries, this.#signer, this.#tips);
       entries.forEach(({ seq, hlc }, i) => {
         // Parts of one long text would be cheaper here, but `JSON.stringify` would take twice as long for the whole response.
         placements.push({ id: toHex(hashAt(checked.leafHashes, i)), seq, hlc: hlcToHex(hlc) });
@@ -156,15 +147,6 @@ export class Writer {
     const firstHlc = this.#clock.tick(wallMs, drafts.length);
     return drafts.map((draft, i) => entryOf(draft, origin, firstSeq + i, firstHlc + (ticks[i] ?? 0n)));
   }
-}
-
-/**
- * Release 0.1.0 would not find an unsigned segment after a crash, so only nodes with work queues have them. Erasures and schemas must not depend on the
- * origin's key being there at the next start.
- */
-function mayWriteAhead(drafts: readonly EntryDraft[]): boolean {
-  const isOtherRecord = ({ topic }: EntryDraft): boolean => topic !== queuesTopic && isInternalTopic(topic);
-  return drafts.some(({ topic }) => topic === queuesTopic) && !drafts.some(isOtherRecord);
 }
 
 function entryOf(draft: EntryDraft, origin: string, seq: number, hlc: bigint): Entry {

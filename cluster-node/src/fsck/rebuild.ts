@@ -27,7 +27,7 @@ import {
 import type { Stretch } from '../store/quarantine.ts';
 import { completeViews, hasLaterViews, requireSchema } from '../store/schema.ts';
 import { originsIn, treeOf } from '../store/stored-log.ts';
-import { unsignedPlace } from '../store/unsigned-segment.ts';
+import { unsignedPlace } from '../unsigned-commit.ts';
 import { postedBytes, postedRecords } from '../views/postings.ts';
 import { projectSegment } from '../views/projection.ts';
 import { allRecords, decodeRecord } from '../views/state-records.ts';

@@ -66,11 +66,6 @@ export class JournalWriter {
     if (!this.#fits(payloadBytes)) await this.#wiped.catch(ignore);
   }
 
-  /** Whether nothing is being written, and a record of `payloadBytes` can be appended without waiting for anything. */
-  isIdleWithRoom(payloadBytes: number): boolean {
-    return this.#underWay.length === 0 && this.#fits(payloadBytes);
-  }
-
   /** Resolves once nothing is being written any more. Never rejects. */
   async settled(): Promise<void> {
     await this.#durable.catch(ignore);

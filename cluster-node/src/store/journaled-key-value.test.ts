@@ -5,11 +5,7 @@ import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { toHex } from '@grapevine/shared/log/bytes.ts';
-import { SeededRandom } from '@grapevine/shared/random.ts';
-import { decodeChanges } from './changes.ts';
-import { readJournal } from './journal.ts';
 import { journalNames } from './journal-format.ts';
-import { readPosition } from './journal-position.ts';
 import { JournaledKeyValue, readJournaled } from './journaled-key-value.ts';
 import type { Change, KeyValueReader } from './key-value.ts';
 import { everything } from './keys.ts';
@@ -276,122 +272,6 @@ describe('a database behind a journal', () => {
     await stranger.write([put(1, 1)]);
     for (const name of journalNames) cpSync(join(other, name), join(folder, name));
     await assert.rejects(open(database.crash(), folder), isDamage);
-  });
-});
-
-describe('an intent', () => {
-  const intentOf = (value: number) => put(0xf0, value);
-
-  test('replaces the write of its changes, until the next write or transfer', async (t) => {
-    t.mock.timers.enable({ apis: ['setTimeout'] });
-    const [folder, database] = [newFolder(), new MemoryKeyValue()];
-    const store = await open(database, folder);
-    const afterCrash = () => contentOf(readJournaled(database, folder));
-    for (const i of [1, 2]) {
-      const intent = intentOf(i);
-      store.writeAhead(intent);
-      const written = store.write([put(i, i)], intent);
-      assert.equal(store.get('topics', Uint8Array.of(i)), undefined, 'reads wait for the disk');
-      await written;
-    }
-    assert.deepEqual(contentOf(store), ['01=01', '02=02']);
-    assert.deepEqual(afterCrash(), ['01=01', 'f0=02']);
-    await store.write([put(3, 3)]);
-    assert.deepEqual(afterCrash(), ['01=01', '02=02', '03=03']);
-    const intent = intentOf(4);
-    store.writeAhead(intent);
-    await store.write([put(4, 4)], intent);
-    await store.close();
-    assert.deepEqual(contentOf(database), ['01=01', '02=02', '03=03', '04=04']);
-  });
-
-  test('loses no acknowledged write in a crash, whatever comes before and after it', async (t) => {
-    t.mock.timers.enable({ apis: ['setTimeout'] });
-    const random = new SeededRandom(18);
-    const [folder, database] = [newFolder(), new MemoryKeyValue()];
-    const store = await open(database, folder);
-    const expected = new Map<number, number>();
-    /** The change that an intent stands for. */
-    const resultOf = (step: number) => put(step % 3, step);
-    const write = (step: number, intent?: Change, more: Change[] = []) => {
-      expected.set(step % 3, step);
-      return store.write([resultOf(step), ...more], intent);
-    };
-    const ahead = (step: number) => {
-      const intent = intentOf(step);
-      store.writeAhead(intent);
-      return intent;
-    };
-    const large = (bytes: number) => [{ table: 'runs', key: Uint8Array.of(1), value: new Uint8Array(bytes) } as const];
-    const acts = [
-      (step) => write(step, ahead(step)),
-      (step) => Promise.all([write(step, ahead(step)), write(step + 99, ahead(step + 99))]),
-      (step) => Promise.all([write(step + 99), write(step, ahead(step))]),
-      (step) => Promise.all([store.wipe([], new AbortController().signal), write(step, ahead(step))]),
-      // The changes come too late, another write comes first, or none comes.
-      async (step) => {
-        const intent = ahead(step);
-        await store.write([], intent);
-        await write(step, intent);
-      },
-      (step) => {
-        const intent = ahead(step);
-        return Promise.all([write(step + 99), write(step, intent)]);
-      },
-      (step) => {
-        ahead(step + 99);
-        return write(step);
-      },
-      // The next file of the journal, and more than it has room for.
-      (step) => write(step, undefined, large(1_500_000)),
-      (step) => write(step, undefined, large(5_000_000)),
-      (step) => {
-        t.mock.timers.tick(1_000);
-        return write(step, ahead(step));
-      },
-    ];
-    let intents = 0;
-    for (let step = 0; step < 100; step++) {
-      // All writes of a step have the same key, so that their order matters.
-      if (random.below(2) === 0) await write(step + 150, ahead(step + 150));
-      await acts[step % acts.length](step);
-      if (random.below(2) === 0) await store.write(large(1));
-      const wanted = [...expected].sort().map(([key, value]) => [key, value]);
-      const pairsIn = (reader) => Array.from(reader.range('topics', everything), ([key, value]) => [key[0], value[0]]);
-      assert.deepEqual(pairsIn(store), wanted, `step ${step}`);
-      const found = new Map(pairsIn(readJournaled(database, folder)));
-      const intended = found.get(0xf0);
-      if (found.delete(0xf0)) {
-        found.set(intended % 3, intended);
-        intents++;
-      }
-      assert.deepEqual([...found].sort(), wanted, `after a crash in step ${step}`);
-    }
-    assert.ok(intents > 5);
-  });
-
-  test('does not overtake an earlier write, without which a crash would then leave it', async () => {
-    const [folder, database] = [newFolder(), new MemoryKeyValue()];
-    const store = await open(database, folder);
-    const position = readPosition(database);
-    const earlier = store.write([put(1, 1)]);
-    const intent = intentOf(2);
-    store.writeAhead(intent);
-    await Promise.all([earlier, store.write([put(2, 2)], intent)]);
-    const firstKeys = readJournal(folder, position).map(({ payload }) => decodeChanges(payload)[0].key[0]);
-    assert.deepEqual(firstKeys, [1, 2]);
-  });
-
-  test('is not written while the store has failed, and neither are its changes', async () => {
-    const database = new MemoryKeyValue();
-    const store = await open(database, newFolder());
-    await failOnce(database, store);
-    const intent = intentOf(5);
-    store.writeAhead(intent);
-    await assert.rejects(store.write([put(5, 5)], intent), { code: 'DISK_FULL' });
-    assert.deepEqual(contentOf(store), ['01=01', '02=02']);
-    database.release();
-    await store.close();
   });
 });
 

@@ -32,21 +32,10 @@ const applyBytes = 2 * 1024 * 1024;
 /** Milliseconds between attempts to recover after a failure. */
 const retryMs = 1_000;
 
-/** An intent in the journal, and the changes that were computed from it while it was being written. */
-interface Intended {
-  readonly intent: Change;
-  /** The sequence number of its record. */
-  readonly sequence: number;
-  /** Empty until they are known. The next record begins with them, unless the database has them by then. */
-  readonly changes: Change[];
-  /** Settles once the intent is on disk and the changes are readable. */
-  readonly visible: Promise<void>;
-}
-
 /**
  * A database with a write-ahead journal. A write is durable and visible once it is in the journal. The database receives it
  * a little later, with many writes in one transaction. After a crash, the database has the state after some earlier
- * transaction, and the journal contains all writes since then. Only the last one may be there as an intent: see `writeAhead`.
+ * transaction, and the journal contains all writes since then.
  *
  * If a write or a sync fails, it is unknown what reached the disk, and a later successful sync proves nothing (Rebello et
  * al., "Can applications recover from fsync failures?", 2020). So the store then rejects all writes, while reads continue
@@ -69,10 +58,6 @@ export class JournaledKeyValue implements KeyValueStore {
   #visible: number;
   /** Settles once the newest write has its position in the journal. Positions follow the order of the calls. */
   #placed: Promise<void> = Promise.resolve();
-  /** Steps that `#placed` waits for. */
-  #steps = 0;
-  /** Defined while the newest record is an intent. */
-  #intended: Intended | undefined;
   #applying: Promise<void> | undefined;
   #timer: NodeJS.Timeout | undefined;
   #trouble: GrapevineError | undefined;
@@ -136,27 +121,18 @@ export class JournaledKeyValue implements KeyValueStore {
     return this.#waiting.range(table, range);
   }
 
-  write(changes: Iterable<Change>, intent?: Change): Promise<void> {
-    const intended = this.#intended;
-    const isOpen = intended !== undefined && intended.sequence > this.#visible && this.#steps === 0;
-    if (isOpen && intended.intent === intent) {
-      for (const change of changes) intended.changes.push(change);
-      return intended.visible;
-    }
+  async write(changes: Iterable<Change>): Promise<void> {
     const all = [...changes];
-    const visible = this.#afterOthers(() => this.#place(all)).then((placed) => placed.visible);
-    return this.#observed(all, visible);
-  }
-
-  writeAhead(intent: Change): void {
-    const record = [...this.#unjournaled(), intent];
-    const length = changesLength(record);
-    if (this.#steps > 0 || this.#trouble !== undefined || !this.#journal.isIdleWithRoom(length)) return;
-    const changes: Change[] = [];
-    const visible = this.#observed(record, this.#append(record, length, changes));
-    // If no write follows, nothing else handles a failure.
-    visible.catch(ignore);
-    this.#intended = { intent, sequence: this.#journal.newest, changes, visible };
+    const length = changesLength(all);
+    this.#observer.begun();
+    try {
+      const { visible } = await this.#afterOthers(() => this.#place(all, length));
+      await visible;
+    } catch (error) {
+      this.#observer.ended(undefined);
+      throw this.#fail(error);
+    }
+    this.#observer.ended(length);
   }
 
   /**
@@ -196,58 +172,31 @@ export class JournaledKeyValue implements KeyValueStore {
   /** Runs `step` after all earlier steps, so that no other one changes the journal meanwhile. */
   #afterOthers<Result>(step: () => Promise<Result>): Promise<Result> {
     const result = this.#placed.then(step);
-    const ended = (): void => void this.#steps--;
-    this.#steps++;
-    this.#placed = result.then(ended, ended);
+    this.#placed = result.then(ignore, ignore);
     return result;
   }
 
-  /** Reports a write to the observer, and its failure to all later writes. */
-  async #observed(changes: readonly Change[], visible: Promise<void>): Promise<void> {
-    this.#observer.begun();
-    try {
-      await visible;
-    } catch (error) {
-      this.#observer.ended(undefined);
-      throw this.#fail(error);
-    }
-    this.#observer.ended(changesLength(changes));
-  }
-
-  /** The changes that replace the newest record if it is an intent, and a restart would still read it. */
-  #unjournaled(): Change[] {
-    if (this.#intended === undefined || this.#intended.sequence <= this.#position.applied) return [];
-    const { intent, changes } = this.#intended;
-    return [...changes, { table: intent.table, key: intent.key, value: undefined }];
-  }
-
   /** Assigns a write its position in the journal. `visible` settles once it is on disk and readable. */
-  async #place(changes: readonly Change[]): Promise<{ readonly visible: Promise<void> }> {
+  async #place(changes: readonly Change[], length: number): Promise<{ readonly visible: Promise<void> }> {
     if (this.#trouble !== undefined) throw this.#trouble;
-    const record = [...this.#unjournaled(), ...changes];
-    const length = changesLength(record);
     if (length > maxPayloadBytes) {
       await this.#writeThrough(changes);
       return { visible: Promise.resolve() };
     }
     await this.#journal.room(length);
     while (this.#journal.blockedBy(length) > this.#position.applied) await this.#apply();
-    this.#intended = undefined;
-    return { visible: this.#append(record, length, changes) };
-  }
-
-  /** Appends a record of `length` bytes. Once it is on disk, reads return `changes`. */
-  #append(record: readonly Change[], length: number, changes: readonly Change[]): Promise<void> {
-    const durable = this.#journal.append(length, (payload) => encodeChanges(record, payload));
+    const durable = this.#journal.append(length, (payload) => encodeChanges(changes, payload));
     const sequence = this.#journal.newest;
-    return durable.then(() => {
-      // If another write failed meanwhile, this one is not part of the state to recover.
-      if (this.#trouble !== undefined) throw this.#trouble;
-      for (const change of changes) this.#waiting.add(change);
-      this.#visible = sequence;
-      this.#waitingBytes += length;
-      this.#applySoon();
-    });
+    return {
+      visible: durable.then(() => {
+        // If another write failed meanwhile, this one is not part of the state to recover.
+        if (this.#trouble !== undefined) throw this.#trouble;
+        for (const change of changes) this.#waiting.add(change);
+        this.#visible = sequence;
+        this.#waitingBytes += length;
+        this.#applySoon();
+      }),
+    };
   }
 
   /** Begins to wipe a file of the journal. `wiped` settles at the end. */

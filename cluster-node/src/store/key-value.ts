@@ -50,16 +50,8 @@ export interface KeyValueStore extends KeyValueReader {
    * Applies all changes or none. Resolves once they are flushed and visible, and rejects if none was applied. Calls may
    * overlap. They take effect in call order. If one fails, so do all calls made after it until its failure is known. Keys
    * and values must not change until the promise settles.
-   *
-   * `intent`: the changes are the result of this one, which was passed to `writeAhead`.
    */
-  write(changes: Iterable<Change>, intent?: Change): Promise<void>;
-  /**
-   * Begins to flush an intent: data from which the changes of the next write can be computed. That write then waits only for
-   * this flush. After a crash, the store has either its changes or the intent; otherwise reads never return the intent. A
-   * store that is busy ignores the call.
-   */
-  writeAhead?(intent: Change): void;
+  write(changes: Iterable<Change>): Promise<void>;
   close(): Promise<void>;
 }
 

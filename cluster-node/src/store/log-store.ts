@@ -52,11 +52,6 @@ export interface LogStore {
    */
   commit(segments: readonly CheckedSegment[]): Promise<void>;
   /**
-   * Lets the disk begin with the only segment of the next commit, while this node still hashes and signs it. `unsigned` is what
-   * `beginSegment` returned. See `unsigned-segment.ts`.
-   */
-  writeAhead(unsigned: Uint8Array): void;
-  /**
    * Runs `change` on the flushed data, after all earlier commits, and writes its changes in one transaction.
    * Resolves with its result once that is flushed and visible. If `change` throws or the write fails, rejects and changes
    * nothing.

@@ -1,5 +1,5 @@
 import { Batch } from './batch.ts';
-import type { Change, KeyValueStore } from './key-value.ts';
+import type { KeyValueStore } from './key-value.ts';
 
 /** Maximum bytes of segments in one transaction. In larger ones, the first write would wait for the last. */
 const maxGroupBytes = 2 * 1024 * 1024;
@@ -27,7 +27,6 @@ interface Write {
   readonly bytes: number;
   readonly project: Project;
   readonly reject: (error: Error) => void;
-  readonly intent: Change | undefined;
 }
 
 interface Transaction {
@@ -60,16 +59,13 @@ export class WriteQueue {
     this.#hooks = hooks;
   }
 
-  /**
-   * Queues a write. `bytes` is its approximate size. Calls either the callback that `project` returns, or `reject`. For `intent`,
-   * see `KeyValueStore.write`.
-   */
-  add(bytes: number, project: Project, reject: (error: Error) => void, intent?: Change): void {
+  /** Queues a write. `bytes` is its approximate size. Calls either the callback that `project` returns, or `reject`. */
+  add(bytes: number, project: Project, reject: (error: Error) => void): void {
     if (this.#broken !== undefined) {
       reject(this.#broken);
       return;
     }
-    this.#waiting.push({ bytes, project, reject, intent });
+    this.#waiting.push({ bytes, project, reject });
     if (this.#isBeginning) return;
     this.#isBeginning = true;
     queueMicrotask(() => {
@@ -116,9 +112,8 @@ export class WriteQueue {
       this.#fail(writes, error);
       return;
     }
-    const intent = writes.length === 1 && before === undefined ? writes[0]?.intent : undefined;
     // A write without changes still waits for the earlier ones.
-    const written = batch.isEmpty ? (before?.written ?? Promise.resolve()) : this.#data.write(batch.changes(), intent);
+    const written = batch.isEmpty ? (before?.written ?? Promise.resolve()) : this.#data.write(batch.changes());
     this.#underWay.push({ batch, writes, settles: [this.#hooks.projected(batch), ...settles], written });
     written.then(
       () => this.#flushed(),

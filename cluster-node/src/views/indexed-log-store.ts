@@ -8,11 +8,10 @@ import { Batch } from '../store/batch.ts';
 import { DataDamage } from '../store/damage.ts';
 import { readHeads, sizeOf } from '../store/head-record.ts';
 import { Indexes } from '../store/indexes.ts';
-import type { Change, KeyValueReader, KeyValueStore } from '../store/key-value.ts';
+import type { KeyValueReader, KeyValueStore } from '../store/key-value.ts';
 import type { CheckedSegment, LogStore, Maintenance } from '../store/log-store.ts';
 import { hasLaterViews, requireSchema } from '../store/schema.ts';
 import { decodeStoredSegment, segmentBytesFrom, treeOf } from '../store/stored-log.ts';
-import { intentOf } from '../store/unsigned-segment.ts';
 import { WriteQueue } from '../store/write-queue.ts';
 import type { LocalEntry } from '../wire/archived-record.ts';
 import { type Segment, segmentFirstSeq } from '../wire/segment.ts';
@@ -42,8 +41,6 @@ export class IndexedLogStore implements LogStore {
   readonly closedLogs: ClosedLogs;
   readonly #segments: SegmentCache;
   readonly #writes: WriteQueue;
-  /** Of the next commit. */
-  #intent: Change | undefined;
   #onDamage: (damage: DataDamage) => void = () => undefined;
   #restore: (segment: Segment) => Uint8Array | undefined = () => undefined;
 
@@ -87,16 +84,9 @@ export class IndexedLogStore implements LogStore {
     return readHeads(this.flushed).map(({ head }) => head);
   }
 
-  writeAhead(unsigned: Uint8Array): void {
-    this.#intent = intentOf(unsigned);
-    if (this.#intent !== undefined) this.#data.writeAhead?.(this.#intent);
-  }
-
   commit(segments: readonly CheckedSegment[]): Promise<void> {
-    const isIntended = segments.length === 1 && segments[0]?.segment.bytes === this.#intent?.value;
-    const intent = isIntended ? this.#intent : undefined;
     const bytes = segments.reduce((sum, { segment }) => sum + segment.bytes.length, 0);
-    return this.#enqueue({ bytes, intent }, (batch, { resolve, reject }) => {
+    return this.#enqueue(bytes, (batch, { resolve, reject }) => {
       const error = gapError(batch, segments);
       if (error !== undefined) return () => reject(new RangeError(error));
       for (const checked of segments) appendSegment(batch, this.#indexes, checked);
@@ -114,7 +104,7 @@ export class IndexedLogStore implements LogStore {
   }
 
   maintain<Result>(change: Maintenance<Result>): Promise<Result> {
-    return this.#enqueue<Result>({ bytes: 0, intent: undefined }, (batch, { resolve, reject }) => {
+    return this.#enqueue<Result>(0, (batch, { resolve, reject }) => {
       // Use a separate batch: if `change` throws, none of its changes may be written with the others.
       const own = new Batch(batch);
       const { flushes } = this.#indexes;
@@ -205,11 +195,11 @@ export class IndexedLogStore implements LogStore {
   }
 
   #enqueue<Result>(
-    { bytes, intent }: { readonly bytes: number; readonly intent: Change | undefined },
+    bytes: number,
     project: (batch: Batch, caller: PromiseWithResolvers<Result>) => () => void,
   ): Promise<Result> {
     const caller = Promise.withResolvers<Result>();
-    this.#writes.add(bytes, (batch) => project(batch, caller), caller.reject, intent);
+    this.#writes.add(bytes, (batch) => project(batch, caller), caller.reject);
     return caller.promise;
   }
 }

@@ -84,7 +84,7 @@ const blankHeader = new Uint8Array(headerBytes);
  */
 export function beginSegment(
   entries: readonly Entry[],
-): Pick<Segment, 'records' | 'bytes'> & { close(head: SignedHead): Segment } {
+): Pick<Segment, 'records'> & { close(head: SignedHead): Segment } {
   entryWriter.reset();
   entryWriter.bytes(blankHeader);
   const lengths = entries.map((entry) => {
@@ -112,10 +112,10 @@ export function beginSegment(
     bytes.set(headerWriter.take());
     return segment;
   };
-  return { records, bytes, close };
+  return { records, close };
 }
 
-/** Decodes the entries in the bytes of `beginSegment`, with or without the head. Throws `DecodeError`. */
+/** Decodes the entries of a segment whose header is still blank; see `unsigned-commit.ts`. Throws `DecodeError`. */
 export function unsignedEntries(bytes: Uint8Array): Entry[] {
   const reader = new ByteReader(bytes);
   reader.bytes(headerBytes);

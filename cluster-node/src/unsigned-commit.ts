@@ -1,3 +1,7 @@
+/**
+ * Migration for data of release 0.2.0, which flushed some commits before it signed them. After a crash, its journal can end with an
+ * acknowledged segment without a head. Ed25519 is deterministic, so signing it now gives the bytes that clients and peers have seen.
+ */
 import { join } from 'node:path';
 import { equalBytes, toHex } from '@grapevine/shared/log/bytes.ts';
 import { type Entry, encodeEntry } from '@grapevine/shared/log/entry.ts';
@@ -10,16 +14,26 @@ import { nodeHeadVerifier } from './crypto/ed25519.ts';
 import { fastTreeHash } from './crypto/fast-tree-hash.ts';
 import { findSigner } from './data-folder/origin-key.ts';
 import { messageLine, setAsideFolder } from './forks/set-aside.ts';
-import { DataDamage, unlessDamaged } from './store/damage.ts';
+import { DataDamage, readStored, unlessDamaged } from './store/damage.ts';
 import { unusable } from './store/disk-trouble.ts';
 import { replaceDurably } from './store/durable-file.ts';
 import { sizeOf } from './store/head-record.ts';
+import type { KeyValueReader, Place } from './store/key-value.ts';
+import { metaKey } from './store/keys.ts';
 import type { LogStore } from './store/log-store.ts';
-import { readUnsigned, unsignedPlace } from './store/unsigned-segment.ts';
+import { unsignedEntries } from './wire/segment.ts';
+
+export const unsignedPlace: Place = { table: 'meta', key: metaKey('unsigned') };
+
+/** Returns the entries that a crash has left unsigned, if any. Throws `DataDamage`. */
+export function readUnsigned(reader: KeyValueReader): Entry[] {
+  const bytes = reader.get(unsignedPlace.table, unsignedPlace.key);
+  return bytes === undefined ? [] : readStored('Unsigned segment', () => unsignedEntries(bytes));
+}
 
 /**
- * Completes the commit that a crash has left unsigned, if there is one; see `unsigned-segment.ts`. Call it before anything else writes to the
- * log. If that is impossible, its messages are saved in the folder `set-aside`. It can be interrupted and repeated. Throws if the disk fails.
+ * Appends the unsigned entries to their log. Call it before anything else writes to the log. If they cannot be appended, their messages
+ * are saved in the folder `set-aside`. It can be interrupted and repeated. Throws if the disk fails.
  */
 export async function signLastCommit(log: LogStore, dataDir: string, logger: Logger): Promise<void> {
   const entries = unlessDamaged(() => readUnsigned(log.flushed));

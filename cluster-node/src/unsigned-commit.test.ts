@@ -1,8 +1,19 @@
 import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
-import { cpSync, existsSync, readdirSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { brotliDecompressSync } from 'node:zlib';
 import { toHex } from '@grapevine/shared/log/bytes.ts';
 import { queuesTopic } from '@grapevine/shared/log/internal-topics.ts';
 import { filesWith } from '@grapevine/test/e2e/erasure/texts-in-files.ts';
@@ -14,9 +25,8 @@ import { signSegment } from './core/sign-segment.ts';
 import { rebuildFolder } from './fsck/rebuild-folder.ts';
 import { fsck } from './fsck.ts';
 import { openNodeStore } from './node-store.ts';
-import { signLastCommit } from './sign-last-commit.ts';
 import { blockBytes, journalNames } from './store/journal-format.ts';
-import { readUnsigned, unsignedPlace } from './store/unsigned-segment.ts';
+import { readUnsigned, signLastCommit, unsignedPlace } from './unsigned-commit.ts';
 
 const earlier = [{ body: 'earlier' }];
 const last = [
@@ -24,28 +34,23 @@ const last = [
   { topic: queuesTopic, body: Uint8Array.of(1, 2) },
 ];
 
-/** Returns a data folder as a crash leaves it after these commits, and their segments. */
-async function crashed(t, commits = [earlier, last]) {
+/** The files that release 0.2.0 had written when it acknowledged `earlier` and `last`, and the segments that it reported. */
+const golden = JSON.parse(readFileSync(new URL('../../test/golden/unsigned-commit.json', import.meta.url), 'utf8'));
+const unpack = (text) => brotliDecompressSync(Buffer.from(text, 'base64'));
+
+/** Returns the data folder of a node of release 0.2.0 that has crashed. */
+async function crashed(t) {
   const root = await temporaryFolder();
   t.after(() => root[Symbol.asyncDispose]());
-  const [running, folder] = [join(root.path, 'running'), join(root.path, 'crashed')];
-  const origin = new OriginLog('own');
-  const store = await openNodeStore(running);
-  writeFileSync(join(running, 'origin.key'), `${hash('sha256', 'own')}\n`);
-  // The database gets nothing before the copy.
-  t.mock.timers.enable({ apis: ['setTimeout'] });
-  const tips = tipsOver();
-  const segments = [];
-  for (const messages of commits) {
-    const { entries } = origin.segment(messages);
-    const checked = signSegment(entries, origin.signer, tips, (unsigned) => store.log.writeAhead(unsigned));
-    await store.log.commit([checked]);
-    segments.push(checked.segment.bytes);
-  }
-  cpSync(running, folder, { recursive: true });
-  t.mock.timers.reset();
-  await store.close();
-  return { folder, origin, segments };
+  const folder = join(root.path, 'crashed');
+  mkdirSync(join(folder, 'db'), { recursive: true });
+  for (const [name, text] of Object.entries(golden.files)) writeFileSync(join(folder, name), unpack(text));
+  writeFileSync(
+    join(folder, 'origin.key'),
+    `${hash('sha256', 'own')}
+`,
+  );
+  return { folder, origin: new OriginLog('own'), segments: golden.segments.map((hex) => Uint8Array.fromHex(hex)) };
 }
 
 /** Starts on the folder, and returns the stored segments and what was logged. */
@@ -87,16 +92,15 @@ for (const [name, prepare] of Object.entries(preparations)) {
 }
 
 test('if the power fails while the next commit is written, whichever of its sectors is missing', async (t) => {
-  const next = [{ topic: queuesTopic, body: 'not acknowledged' }];
-  const { folder: whole, origin, segments } = await crashed(t, [earlier, last, next]);
-  const journal = readFileSync(join(whole, journalNames[0]));
+  const { folder: whole, origin, segments } = await crashed(t);
+  const journal = unpack(golden.journalWithNextCommit);
   const end = journal.lastIndexOf('not acknowledged');
   const sectorBytes = 512;
   for (let at = end - (end % blockBytes); at < end; at += sectorBytes) {
     const folder = `${whole}-${at}`;
     cpSync(whole, folder, { recursive: true });
     writeFileSync(join(folder, journalNames[0]), Buffer.from(journal).fill(0, at, at + sectorBytes));
-    assert.deepEqual(await start(folder, origin), { segments: segments.slice(0, 2), errors: [] }, `byte ${at}`);
+    assert.deepEqual(await start(folder, origin), { segments, errors: [] }, `byte ${at}`);
   }
 });
 
