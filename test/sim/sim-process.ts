@@ -7,6 +7,7 @@ import type { PublishOutcome } from '@grapevine/cluster-node/node-service.ts';
 import { Publisher } from '@grapevine/cluster-node/publisher.ts';
 import type { LogStore } from '@grapevine/cluster-node/store/log-store.ts';
 import { SealedTransport } from '@grapevine/cluster-node/transport/sealed-transport.ts';
+import { endRecord } from '@grapevine/cluster-node/views/ended-repetitions.ts';
 import type { IndexedLogStore } from '@grapevine/cluster-node/views/indexed-log-store.ts';
 import { erasureRecord, withCopies } from '@grapevine/cluster-node/views/requested-erasures.ts';
 import type { Address } from '@grapevine/cluster-node/wire/messages.ts';
@@ -130,7 +131,11 @@ export class SimProcess {
       throw new GrapevineError('UNAVAILABLE', `${this.#machine.name} does not accept requests.`);
     }
     this.#world.unsettle();
-    return this.#publisher.writeRecord(erasureRecord('operator', withCopies(views, ids)), { acks: 1, timeoutMs: 0 });
+    const publisher = this.#publisher;
+    const write = (record: EntryDraft) => publisher.writeRecord(record, { acks: 1, timeoutMs: 0 });
+    const messages = withCopies(views, ids);
+    await Promise.all(messages.flatMap(({ id }) => endRecord(views, 'operator', id) ?? []).map(write));
+    return write(erasureRecord('operator', messages));
   }
 
   async #append(records: readonly EntryDraft[]): Promise<void> {

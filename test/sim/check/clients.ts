@@ -12,6 +12,7 @@ import type { Settings } from '../plan/plan.ts';
 import { isErasable, isErased } from '../retention.ts';
 import type { SimNode } from '../sim-node.ts';
 import type { SimProcess } from '../sim-process.ts';
+import { EndedJobs, jobReplacedBy, repeatedHeaders } from './ended-jobs.ts';
 import { type OwnMessage, Reader } from './reader.ts';
 import { SetFull, type SetFullCounts, type ShownMessage, shownMessage } from './set-full.ts';
 import type { SituationCounts } from './situations.ts';
@@ -75,6 +76,7 @@ export class Clients {
   readonly #erased = new Set<string>();
   /** Confirmed erasures, with the place of the record that requests each. */
   readonly #requests: { readonly id: string; readonly origin: string; readonly seq: number }[] = [];
+  readonly #endedJobs = new EndedJobs();
 
   constructor(world: ClientEnvironment) {
     this.#world = world;
@@ -89,7 +91,7 @@ export class Clients {
       topic: topicOf(name),
       body: name.padEnd(Math.max(name.length, bodyBytes), '.'),
       contentType: 'text/plain',
-      headers: {},
+      headers: isRepeated(name) ? repeatedHeaders : {},
       ...(key === undefined ? { key: subjectOf(name) } : { idempotencyKey: name }),
     }));
     for (const name of names) this.#set.invoked(name);
@@ -120,7 +122,7 @@ export class Clients {
     const name = names[choice % Math.max(1, names.length)];
     const id = name === undefined ? undefined : this.#ids.get(name);
     if (process === undefined || views === undefined || name === undefined || id === undefined) return;
-    this.#unlessDamaged(() => this.#erase(process, name, id, this.#copiesAt(views, name, id)));
+    this.#unlessDamaged(() => this.#erase(process, views, name, id));
   }
 
   /** The ids that must disappear when message `id` is erased at a node with these views: its own, and those of the copies there. */
@@ -129,7 +131,9 @@ export class Clients {
     return [...(this.#copies.get(name) ?? [])].filter((copy) => views.message(copy) !== undefined);
   }
 
-  #erase(process: SimProcess, name: string, id: string, copies: readonly string[]): void {
+  #erase(process: SimProcess, views: Views, name: string, id: string): void {
+    const copies = this.#copiesAt(views, name, id);
+    const job = jobReplacedBy(id, readAll(views));
     this.#erased.add(name);
     const ended = this.#opened(process);
     process.erase([id]).then(
@@ -139,6 +143,9 @@ export class Clients {
           this.#world.situations.reached('message erased');
           for (const { origin, seq } of results) {
             for (const copy of copies) this.#requests.push({ id: copy, origin, seq });
+            if (job === undefined) continue;
+            this.#world.situations.reached('replacement of a job erased');
+            this.#endedJobs.add(job, { origin, seq });
           }
         }),
       (error: unknown) =>
@@ -242,6 +249,7 @@ export class Clients {
     if (shown !== undefined) {
       throw new SafetyViolation('C13', `${node.name} shows ${shown.id}, and has the request to erase it`);
     }
+    if (node.disk.data !== undefined) this.#endedJobs.check(node.name, node.disk.data, views);
     const messages = entries.map(shownMessage);
     this.#set.read(messages, this.#world.nowMs(), node.name);
     this.#requireShownBefore(node, views, new Set(messages.map(({ name }) => name)));
@@ -325,12 +333,17 @@ export class Clients {
   }
 }
 
-/** The same for every publish of one message. */
+/** Every third message with a key is a repeated job. */
+function isRepeated(name: string): boolean {
+  return Number(name) % 3 === 0;
+}
+
 /** The key of a message: few enough that most messages replace another one. */
 function subjectOf(name: string): string {
   return `subject ${Number(name) % 7}`;
 }
 
+/** The same for every publish of one message. */
 function topicOf(name: string): string {
   return `topic-${(name.charCodeAt(name.length - 1) + name.length) % topics}`;
 }

@@ -40,6 +40,7 @@ export const situations = {
   'damage repaired': 'a damaged segment was repaired with a copy from a peer',
   'read met damage': 'a read of damaged data failed as a whole',
   'message erased': 'a client erased a message',
+  'replacement of a job erased': 'a client erased the message that had replaced a repeated job',
   'erased message arrived later': 'a node received a message after the request to erase it',
   'logs closed': 'a node closed logs of nodes that were replaced',
   'closed log grew': 'a node wrote to its log after another one had closed it',

@@ -124,4 +124,15 @@ export const queueMutants: readonly Mutant[] = [
     '    this.#ports.write(records, deadLetters, (confirmation, then) => {\n',
     '    for (const { message, failure } of retried.splice(0)) this.#retry(message, failure, now);\n    this.#ports.write(records, deadLetters, (confirmation, then) => {\n',
   ),
+  {
+    name: 'runs a replaced job again once its replacement is erased',
+    patches: [
+      {
+        file: 'cluster-node/src/queue-driver/gone-messages.ts',
+        find: 'stored.views.hasEnded(found.id, group) || ',
+        replace: '',
+      },
+    ],
+    caughtBy: { test: 'test/sim/regressions/regressions.test.ts' },
+  },
 ];
