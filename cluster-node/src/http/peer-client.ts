@@ -12,7 +12,8 @@ import {
 import { voteResponseSchema } from '@grapevine/shared/contracts/queue-api.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { errorFromProblem } from '@grapevine/shared/errors/problem.ts';
-import type { PeerFetch } from '@grapevine/shared/http/mutual-tls.ts';
+import { connectionError } from '@grapevine/shared/http/connection-error.ts';
+import type { PeerFetch } from '@grapevine/shared/http-client/peer-fetch.ts';
 import type { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
 import type { Scope } from '@grapevine/shared/identity/scopes.ts';
 import { DecodeError } from '@grapevine/shared/log/decode-error.ts';
@@ -63,20 +64,20 @@ export class PeerClient {
    * the peer.
    */
   async heads(): Promise<HeadsResponse> {
-    const heads = await this.#get('/v1/heads', headsResponseSchema);
+    const heads = await this.#call('/v1/heads', headsResponseSchema);
     if (heads === undefined) throw this.#failed('returned no heads');
     return heads;
   }
 
   /** Returns the root, in hex, of the first `size` entries of `origin`. Returns undefined if the peer has fewer. */
   async rootAt(origin: string, size: number): Promise<string | undefined> {
-    const body = await this.#get(`/v1/origins/${origin}/root?size=${size}`, originRootResponseSchema);
+    const body = await this.#call(`/v1/origins/${origin}/root?size=${size}`, originRootResponseSchema);
     return body?.root;
   }
 
   /** Returns the root over all logs of the peer. */
   async root(): Promise<string> {
-    const body = await this.#get('/v1/root', rootResponseSchema);
+    const body = await this.#call('/v1/root', rootResponseSchema);
     if (body === undefined) throw this.#failed('returned no root');
     return body.root;
   }
@@ -87,7 +88,7 @@ export class PeerClient {
   treeOf(origin: string): PeerTree {
     const path = `/v1/origins/${origin}`;
     const require = async <Schema extends z.ZodType>(query: string, schema: Schema): Promise<z.output<Schema>> => {
-      const body = await this.#get(`${path}${query}`, schema);
+      const body = await this.#call(`${path}${query}`, schema);
       if (body === undefined) throw this.#failed(`has fewer entries of origin ${origin} than its head claims`);
       return body;
     };
@@ -135,10 +136,6 @@ export class PeerClient {
     return body && { ...body, vector: decodeToken(body.vector) };
   }
 
-  async #get<Schema extends z.ZodType>(path: string, schema: Schema): Promise<z.output<Schema> | undefined> {
-    return this.#call(path, schema);
-  }
-
   /** Returns the response parsed with `schema`, or undefined if the status is 404. Sends `json`, if there is any. */
   async #call<Schema extends z.ZodType>(
     path: string,
@@ -161,7 +158,6 @@ export class PeerClient {
         ...(json === undefined
           ? { headers: identity }
           : { method: 'POST', body: json, headers: { ...identity, 'content-type': 'application/json' } }),
-        redirect: 'error',
         signal: this.#signal,
       });
     } catch (error) {
@@ -180,7 +176,7 @@ export class PeerClient {
   #unreachable(error: unknown): GrapevineError {
     return new GrapevineError(
       'UNAVAILABLE',
-      `The request to node ${this.#peer.name} at ${this.#peer.http} failed: ${reasonOf(error)}.`,
+      `The request to node ${this.#peer.name} at ${this.#peer.http} failed: ${error instanceof Error ? connectionError(error).message : String(error)}.`,
       { retryAfterSeconds: 1, cause: error },
     );
   }
@@ -221,10 +217,4 @@ function parseJson(text: string): unknown {
   } catch {
     return undefined;
   }
-}
-
-/** `fetch` hides the reason (such as a refused connection) in the cause of its error. */
-function reasonOf(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
-  return error.cause instanceof Error ? error.cause.message : error.message;
 }

@@ -79,8 +79,6 @@ export class UpstreamInstance implements AttemptOwner {
   readonly #options: InstanceOptions;
   readonly #clock: Clock;
   readonly #engines: Readonly<Record<Engine, Upstream>>;
-  /** For health checks. A BFF reads requests faster from connections that have carried nothing else, see `servePlainRequests`. */
-  readonly #probes: Upstream;
   readonly #breaker: Breaker;
   readonly #latency = new Latency();
   readonly #ejection: Ejection;
@@ -99,11 +97,10 @@ export class UpstreamInstance implements AttemptOwner {
     const connect = connector({ timeoutMs: options.connectMs, tls: certificates, lookup: guardedLookup });
     this.http2 = new Http2Upstream(url, { connectMs: options.connectMs, tls: certificates });
     this.#engines = {
-      dispatch: new HttpClient(url, { connect, clock }),
+      dispatch: new HttpClient(url, { connect }),
       proxy: new ProxyUpstream(url, certificates),
       http2: this.http2,
     };
-    this.#probes = options.speaksHttp2 ? this.http2 : new HttpClient(url, { connect, clock });
     this.#breaker = new Breaker(options.breaker);
   }
 
@@ -182,7 +179,7 @@ export class UpstreamInstance implements AttemptOwner {
 
   /** Sends the gateway's own request, bypassing the breaker. */
   probe(request: HttpRequestOptions, sink: ResponseSink): OutgoingRequest {
-    return this.#probes.send(request, sink);
+    return this.#engines[this.#options.speaksHttp2 ? 'http2' : 'dispatch'].send(request, sink);
   }
 
   status(): InstanceStatus {
@@ -209,7 +206,7 @@ export class UpstreamInstance implements AttemptOwner {
   /** Closes all connections, including those in use. */
   close(): void {
     this.host.stop();
-    for (const engine of new Set([...Object.values(this.#engines), this.#probes])) engine.destroy();
+    for (const engine of Object.values(this.#engines)) engine.destroy();
   }
 
   /** It accepts connections again, probably as a new process. Earlier failures do not count against that. */

@@ -1,11 +1,17 @@
 import type { HostWatch } from '../http/host-watch.ts';
 import type { HttpRequestOptions, OutgoingRequest, ReceivedHeaders, ResponseSink } from '../http-client/exchange.ts';
 import type { HttpClient } from '../http-client/http-client.ts';
-import type { ChannelResponse } from './node-channel.ts';
 import { failureOf, NodeFailure } from './node-failure.ts';
 
 /** Largest response in bytes: a page of 100 bodies of 256 KiB in which JSON escapes every byte. Limits the memory that a faulty node can fill. */
 const maxResponseBytes = 192 * 1024 * 1024;
+
+export interface ChannelResponse {
+  readonly status: number;
+  readonly headers: ReceivedHeaders;
+  /** Parsed JSON, not validated yet; `undefined` if there was none. */
+  readonly body: unknown;
+}
 
 /** Sends one request to a node and collects its response. */
 export class JsonCall implements ResponseSink {

@@ -1,24 +1,25 @@
-import { type Dispatcher, Pool } from 'undici';
+import { json } from 'node:stream/consumers';
+import { LRUCache } from 'lru-cache';
 import type { Clock } from '../clock.ts';
 import type { MemberState } from '../contracts/node-api.ts';
 import { streamKeepAliveMs } from '../contracts/node-api.ts';
 import { HostWatch } from '../http/host-watch.ts';
 import type { MutualTls } from '../http/mutual-tls.ts';
 import { connector } from '../http-client/connector.ts';
-import type { ReceivedHeaders } from '../http-client/exchange.ts';
 import { HttpClient } from '../http-client/http-client.ts';
+import { StreamedCall, type StreamedResponse } from '../http-client/streamed-call.ts';
 import { HungNodeWatch } from './hung-node-watch.ts';
-import { JsonCall } from './json-call.ts';
+import { type ChannelResponse, JsonCall } from './json-call.ts';
 import { failureOf, NodeFailure } from './node-failure.ts';
 import { NodeHealth } from './node-health.ts';
-import { type Combination, RequestCombiner, works } from './request-combiner.ts';
+import { RequestCombiner, works } from './request-combiner.ts';
 
 /** Connections for short calls of each method to one node; further calls wait for a free one. With more connections, they would only wait inside the node. */
 const maxConnections = 64;
 /** Connections for workers that wait for jobs, one each: as many as several gateways admit at once. */
 const maxLongPolls = 16_384;
-/** Idle connections for streams are closed earlier than nodes close them (after 5 s or more); otherwise, a stream could use one that is being closed. */
-const keepAliveTimeoutMs = 4_000;
+/** Queues for publishes. Clients choose some of what makes a group; a queue that is dropped still sends what it has. */
+const maxPublishGroups = 64;
 /** Timeout for opening a TCP connection: long enough for a busy process to notice the new connection. Calls have their own timeouts. */
 const connectTimeoutMs = 3_000;
 /** A stream without any data for two and a half keep-alive periods is dead, even if its connection seems open. */
@@ -42,12 +43,7 @@ export interface ChannelRequest {
   readonly signal?: AbortSignal | undefined;
 }
 
-export interface ChannelResponse {
-  readonly status: number;
-  readonly headers: ReceivedHeaders;
-  /** Parsed JSON, not validated yet; `undefined` if there was none. */
-  readonly body: unknown;
-}
+export type { ChannelResponse };
 
 /** The connections to one node, with its state and health. */
 export class NodeChannel {
@@ -67,55 +63,42 @@ export class NodeChannel {
   catchingUp = false;
   /** Whether the node, by its own last report, reaches no majority of the members. What it stores then has too few copies. */
   isCutOff = false;
-  readonly #clock: Clock;
   /** By group. */
-  readonly #publishes = new Map<string, RequestCombiner>();
-  /** By method: a node reads publishes faster from connections that have carried nothing else, see `servePlainRequests`. */
+  readonly #publishes: LRUCache<string, RequestCombiner>;
+  /** By method, so that reads continue while writes wait for the acks of peers that are down. */
   readonly #calls: Readonly<Record<ChannelRequest['method'], HttpClient>>;
+  /** Long polls and streams have connections of their own, because they would occupy all those of short calls. */
   readonly #longPolls: HttpClient;
-  readonly #streams: Pool;
+  readonly #streams: HttpClient;
 
   /** `tls` is used for https URLs. */
   constructor(url: string, clock: Clock, tls?: MutualTls) {
     this.url = url;
-    this.#clock = clock;
     this.health = new NodeHealth(clock);
     this.host = new HostWatch(url);
-    this.works = this.#combiner(works);
+    const send = (request: ChannelRequest): Promise<ChannelResponse> => this.request(request);
+    this.works = new RequestCombiner(send, clock, works);
+    this.#publishes = new LRUCache({ max: maxPublishGroups, memoMethod: () => new RequestCombiner(send, clock) });
     const connect = connector({ timeoutMs: connectTimeoutMs, tls });
-    const forCalls = { connect, maxConnections, clock };
+    const forCalls = { connect, maxConnections };
     this.#calls = { GET: new HttpClient(url, forCalls), POST: new HttpClient(url, forCalls) };
-    // These are separate from short calls, whose connections they would all occupy. The node limits the number of streams.
-    this.#longPolls = new HttpClient(url, { ...forCalls, maxConnections: maxLongPolls });
-    this.#streams = new Pool(url, {
-      connect,
-      keepAliveTimeout: keepAliveTimeoutMs,
-      keepAliveMaxTimeout: keepAliveTimeoutMs,
-      // A proxy in front of a node may offer HTTP/2, but the timeouts here are meant for HTTP/1.1 connections.
-      allowH2: false,
-      headersTimeout: 10_000,
-      bodyTimeout: streamSilenceMs,
-    });
+    this.#longPolls = new HttpClient(url, { connect, maxConnections: maxLongPolls });
+    // The node limits the number of streams.
+    this.#streams = new HttpClient(url, { connect, silenceMs: streamSilenceMs });
   }
 
   /** Returns the queue for publishes of this group; see `Call`. */
   publishes(group: string): RequestCombiner {
-    let queue = this.#publishes.get(group);
-    if (queue === undefined) {
-      queue = this.#combiner();
-      this.#publishes.set(group, queue);
-    }
-    return queue;
+    return this.#publishes.memo(group);
   }
 
   /** Sends a request. Throws `NodeFailure`, or the reason with which `signal` was aborted. */
   async request(request: ChannelRequest): Promise<ChannelResponse> {
     const { method, path, body, timeoutMs, signal } = request;
     signal?.throwIfAborted();
-    const headers: string[] = [];
-    for (const name in request.headers) headers.push(name, request.headers[name] ?? '');
+    if (this.host.vanished) throw this.#vanished('refused');
     const client = request.isLongPoll === true ? this.#longPolls : this.#calls[method];
-    const call = new JsonCall(this, client, { method, path, headers, body, upgrade: false });
+    const call = new JsonCall(this, client, { method, path, headers: listOf(request.headers), body, upgrade: false });
     const abort = (): void => call.abort(signal?.reason);
     const timer = setTimeout(() => {
       call.abort(new NodeFailure('timeout', `${this.url} did not respond within ${Math.ceil(timeoutMs)} ms`));
@@ -136,44 +119,29 @@ export class NodeChannel {
   /** Opens a stream. Aborting `signal` ends it at any time. Throws like `request`. */
   async open(
     path: string,
-    headers: Readonly<Record<string, string>>,
+    headers: ChannelRequest['headers'],
     signal: AbortSignal,
-  ): Promise<Dispatcher.ResponseData> {
-    const controller = new AbortController();
-    const end = (): void => controller.abort(signal.reason);
-    signal.addEventListener('abort', end, { once: true });
-    if (signal.aborted) end();
-    const leaveHost = this.#whenVanished(quietStreamMs, () => controller.abort(this.#vanished('timeout')));
-    const leave = (): void => {
-      leaveHost();
-      signal.removeEventListener('abort', end);
-    };
+  ): Promise<StreamedResponse & { statusCode: number; body: { json(): Promise<unknown> } }> {
+    signal.throwIfAborted();
+    if (this.host.vanished) throw this.#vanished('timeout');
+    const request = { method: 'GET', path, headers: listOf(headers), body: undefined, upgrade: false };
+    const call = new StreamedCall(this.#streams, request, signal);
+    const leaveHost = this.#whenVanished(quietStreamMs, () => call.destroy(this.#vanished('timeout')));
+    call.once('close', leaveHost);
     try {
-      const opening = this.#streams.request({ method: 'GET', path, headers, signal: controller.signal });
-      const response = await unlessAborted(opening, controller.signal);
-      response.body.once('close', leave);
-      return response;
+      const response = await call.response;
+      return { ...response, statusCode: response.status, body: Object.assign(call, { json: () => json(call) }) };
     } catch (error) {
-      leave();
-      if (signal.aborted) throw signal.reason;
-      throw failureOf(this.url, controller.signal.aborted ? controller.signal.reason : error);
+      signal.throwIfAborted();
+      throw failureOf(this.url, error, call.isSent);
     }
   }
 
   /** Waits for open calls and closes streams immediately. */
   async close(): Promise<void> {
-    await Promise.all([
-      this.#calls.GET.close(),
-      this.#calls.POST.close(),
-      this.#longPolls.close(),
-      this.#streams.destroy(),
-    ]);
+    this.#streams.destroy();
+    await Promise.all([this.#calls.GET.close(), this.#calls.POST.close(), this.#longPolls.close()]);
     this.host.stop();
-  }
-
-  #combiner(combination?: Combination): RequestCombiner {
-    const send = (request: ChannelRequest): Promise<ChannelResponse> => this.request(request);
-    return new RequestCombiner(send, this.#clock, combination, () => this.#calls.POST.dispatchNow());
   }
 
   /** Checks every `everyMs` whether the host has vanished, and then calls `listener`. The returned function stops the checks. */
@@ -183,8 +151,6 @@ export class NodeChannel {
       else this.host.suspect();
     };
     const timer = setInterval(check, everyMs).unref();
-    // `HostWatch` keeps testing a vanished host by itself, so calls need not wait for it.
-    if (this.host.vanished) listener();
     return () => clearInterval(timer);
   }
 
@@ -193,12 +159,9 @@ export class NodeChannel {
   }
 }
 
-/** Rejects immediately when `signal` is aborted. undici would report the abort only after it has opened a connection or failed to. */
-function unlessAborted<Value>(value: Promise<Value>, signal: AbortSignal): Promise<Value> {
-  const aborted = new Promise<never>((_resolve, reject) => {
-    const report = (): void => reject(signal.reason);
-    signal.addEventListener('abort', report, { once: true });
-    if (signal.aborted) report();
-  });
-  return Promise.race([value, aborted]);
+/** Returns alternating names and values. */
+function listOf(headers: ChannelRequest['headers']): string[] {
+  const list: string[] = [];
+  for (const name in headers) list.push(name, headers[name] ?? '');
+  return list;
 }

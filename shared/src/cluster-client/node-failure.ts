@@ -19,29 +19,14 @@ export class NotAccepted extends NodeFailure {
   }
 }
 
-/** System calls before the first byte of a request is sent. Error codes alone are not enough, because most of them can also occur while reading. */
-const callsBeforeSending = new Set(['connect', 'getaddrinfo']);
-/** Error codes of undici for requests that were not sent. */
-const codesBeforeSending = new Set([
-  'UND_ERR_CONNECT_TIMEOUT',
-  // The node was removed from the directory after it had been chosen.
-  'UND_ERR_CLOSED',
-]);
+/** undici's codes for a stream that has been silent for too long. */
 const timeouts = new Set(['UND_ERR_HEADERS_TIMEOUT', 'UND_ERR_BODY_TIMEOUT']);
 
-/** Converts a transport error. `maybeSent`: false if it is known that no part of the request was sent. */
-export function failureOf(url: string, error: unknown, maybeSent = true): NodeFailure {
+/** Converts a transport error. `isSent`: whether any part of the request may have reached the node. */
+export function failureOf(url: string, error: unknown, isSent: boolean): NodeFailure {
   if (error instanceof NodeFailure) return error;
   if (!(error instanceof Error)) return new NodeFailure('broken', `${url}: ${String(error)}`);
-  const cause = connectionError(error);
-  return new NodeFailure(maybeSent ? kindOf(error) : 'refused', `${url}: ${cause.message}`, cause);
-}
-
-function kindOf(error: unknown): NodeFailure['kind'] {
-  if (!(error instanceof Error)) return 'broken';
-  // A host with several addresses fails with one error per address; none of them could be connected.
-  if (error instanceof AggregateError && error.errors.length > 0) return kindOf(error.errors[0]);
-  const { code = '', syscall = '' } = error as NodeJS.ErrnoException;
-  if (callsBeforeSending.has(syscall) || codesBeforeSending.has(code)) return 'refused';
-  return timeouts.has(code) ? 'timeout' : 'broken';
+  const cause: NodeJS.ErrnoException = connectionError(error);
+  const kind = timeouts.has(cause.code ?? '') ? 'timeout' : 'broken';
+  return new NodeFailure(isSent ? kind : 'refused', `${url}: ${cause.message}`, cause);
 }

@@ -1,88 +1,60 @@
 import type { Socket } from 'node:net';
-import { delayWriteErrors } from './write-errors.ts';
+import { type buildConnector, Client, type Dispatcher } from 'undici';
 
-/** What a connection reports to the request that uses it. */
-export interface ConnectionUser {
-  onData(bytes: Buffer): void;
-  /** The server has closed the connection. After a reset, some of its data may be lost. */
-  onEnd(isReset: boolean): void;
-  fail(error: Error): void;
+/** A handler that learns which connection carries its request. */
+export interface ConnectionHandler extends Dispatcher.DispatchHandler {
+  connection?: Connection | undefined;
 }
 
-export interface ConnectionOwner {
-  /** The connection can take another request. `serverIdleMs`: after this time without one, the server closes it. */
-  onIdle(connection: Connection, serverIdleMs: number): void;
-  /** Called once, when the connection was closed or has changed its protocol. */
-  onGone(connection: Connection): void;
+/** One connection of undici's pool, which carries one request at a time. It adds two things that undici lacks for servers of others. */
+export class Connection extends Client {
+  #socket: Socket | undefined;
+  #awaitsResponse = false;
+
+  constructor(origin: URL, options: Client.Options, connect: buildConnector.connector) {
+    super(origin, {
+      ...options,
+      connect: (address, done) =>
+        connect(address, (...result) => {
+          const [error, socket] = result;
+          if (error === null) this.#adopt(socket);
+          done(...result);
+        }),
+    });
+  }
+
+  /** Why the socket has failed, if it has. undici takes a reset for the regular end of a body without a length. */
+  get error(): Error | undefined {
+    return this.#socket?.errored ?? undefined;
+  }
+
+  override dispatch(options: Dispatcher.DispatchOptions, handler: ConnectionHandler): boolean {
+    handler.connection = this;
+    this.#awaitsResponse = true;
+    return super.dispatch(options, handler);
+  }
+
+  /** Hides `100 Continue` from undici, which would fail the request. Servers may send it without being asked (RFC 9110 section 15.2). */
+  #adopt(socket: Socket): void {
+    this.#socket = socket;
+    const read = socket.read.bind(socket);
+    socket.read = (size) => {
+      const bytes: Buffer | null = read(size);
+      if (bytes === null || !this.#awaitsResponse) return bytes;
+      const rest = withoutContinue(bytes);
+      this.#awaitsResponse = rest.length === 0;
+      return rest;
+    };
+  }
 }
 
-/** A socket that carries one request at a time. */
-export class Connection {
-  readonly socket: Socket;
-  /** While it is idle: the monotonic time from which it must not be used any more. */
-  usableUntilMs = 0;
-  readonly #owner: ConnectionOwner;
-  #user: ConnectionUser | undefined = undefined;
-  #isGone = false;
-
-  constructor(socket: Socket, owner: ConnectionOwner) {
-    this.socket = socket;
-    this.#owner = owner;
-    delayWriteErrors(socket);
-    socket.on('data', this.#onData).on('end', this.#onEnd).on('error', this.#onError).on('close', this.#onClose);
+/** Removes complete `100 Continue` responses from the start of `bytes`. */
+function withoutContinue(bytes: Buffer): Buffer {
+  let rest = bytes;
+  while (rest.toString('latin1', 0, 'HTTP/1.1 100'.length) === 'HTTP/1.1 100') {
+    const end = rest.indexOf('\r\n\r\n');
+    if (end === -1) break;
+    rest = rest.subarray(end + '\r\n\r\n'.length);
   }
-
-  use(user: ConnectionUser): void {
-    this.#user = user;
-    this.socket.ref();
-  }
-
-  /** The request has ended, and another one may follow. An idle connection does not keep the process running. */
-  release(serverIdleMs: number): void {
-    this.#user = undefined;
-    this.socket.unref();
-    this.#owner.onIdle(this, serverIdleMs);
-  }
-
-  /** A request that still uses the connection fails with `error`. */
-  close(error?: Error): void {
-    const user = this.#user;
-    this.socket.destroy();
-    this.#leave();
-    if (error !== undefined) user?.fail(error);
-  }
-
-  /** Returns the paused socket for another protocol, whose first bytes have been read already. */
-  detach(firstBytes: Buffer): Socket {
-    const { socket } = this;
-    socket.pause().off('data', this.#onData).off('end', this.#onEnd).off('close', this.#onClose);
-    if (firstBytes.length > 0) socket.unshift(firstBytes);
-    this.#leave();
-    return socket;
-  }
-
-  #leave(): void {
-    this.#user = undefined;
-    if (this.#isGone) return;
-    this.#isGone = true;
-    this.#owner.onGone(this);
-  }
-
-  readonly #onData = (bytes: Buffer): void => {
-    // Data that no request has asked for would become the response to the next one.
-    if (this.#user === undefined) this.close();
-    else this.#user.onData(bytes);
-  };
-
-  readonly #onEnd = (): void => {
-    this.#user?.onEnd(false);
-    this.#onClose();
-  };
-
-  readonly #onError = (error: NodeJS.ErrnoException): void => {
-    if (error.code === 'ECONNRESET') this.#user?.onEnd(true);
-    this.close(error);
-  };
-
-  readonly #onClose = (): void => this.close(this.#user && new Error('the server has closed the connection'));
+  return rest;
 }

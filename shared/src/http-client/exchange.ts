@@ -16,7 +16,7 @@ export interface HttpRequestOptions {
 /** By name in lower case. Repeated headers are lists. */
 export type ReceivedHeaders = Readonly<Record<string, string | readonly string[] | undefined>>;
 
-/** Pauses a response body while it has no reader. What has arrived before is still delivered. */
+/** Pauses a response body while it has no reader. Some of what has arrived before may still be delivered. */
 export interface Flow {
   pause(): void;
   resume(): void;

@@ -8,7 +8,6 @@ import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
-import { ManualClock } from '../clock.ts';
 import { connector } from './connector.ts';
 import { HttpClient } from './http-client.ts';
 
@@ -20,10 +19,12 @@ async function start(t, server, options = {}) {
   const [sockets, opened] = [[], []];
   server.on('connection', (socket) => sockets.push(socket.on('error', () => {})));
   await once(server.listen(0, '127.0.0.1'), 'listening');
-  const clock = new ManualClock();
   const client = new HttpClient(`http://127.0.0.1:${server.address().port}`, {
-    connect: (address, done) => void opened.push(connect(address, done)),
-    clock,
+    connect: (address, done) =>
+      connect(address, (error, socket) => {
+        opened.push(socket);
+        done(error, socket);
+      }),
     ...options,
   });
   t.after(() => {
@@ -31,7 +32,7 @@ async function start(t, server, options = {}) {
     for (const socket of sockets) socket.destroy();
     server.close();
   });
-  return { client, clock, sockets, opened };
+  return { client, sockets, opened };
 }
 
 /** A server that calls `respond` for the head of every request. */
@@ -64,19 +65,6 @@ function send(client, options = {}, sink = {}) {
 }
 const ask = (...args) => send(...args).outcome;
 
-test('a request waits for the event loop, unless its caller has done so', async (t) => {
-  const { client } = await start(
-    t,
-    rawServer((socket) => socket.write(empty)),
-  );
-  await ask(client);
-  const { outgoing, outcome } = send(client);
-  assert.equal(outgoing.sent, false);
-  client.dispatchNow();
-  assert.equal(outgoing.sent, true);
-  assert.equal((await outcome).status, 200);
-});
-
 test("Node's server gets every kind of body unchanged, on one connection", async (t) => {
   const echo = createHttpServer(async (request, response) => {
     const framing = request.headers['transfer-encoding'] ?? request.headers['content-length'];
@@ -98,6 +86,8 @@ test("Node's server gets every kind of body unchanged, on one connection", async
     const response = await ask(client, { method: 'POST', body, headers: ['name', 'J\xf6rg', ...more] });
     assert.ok(Buffer.from(response.body, 'latin1').equals(Buffer.from(expected)), framing);
     assert.deepEqual([response.headers.framing, response.headers.name], [framing, 'J\xf6rg']);
+    // undici reuses a connection from the next turn of the event loop on.
+    await turn();
   }
   assert.equal(sockets.length, 1);
 });
@@ -113,7 +103,7 @@ test('sends nothing that could add a header or a request', async (t) => {
   ];
   for (const request of requests) {
     const { error, sent } = await ask(client, request);
-    assert.ok(error instanceof RangeError && !sent, JSON.stringify(request));
+    assert.ok(error.code === 'UND_ERR_INVALID_ARG' && !sent, JSON.stringify(request));
   }
   assert.equal(opened.length, 0);
 });
@@ -134,7 +124,7 @@ test('a body that fails or has another length than stated never looks complete',
   for (const text of ['a', 'abc']) {
     const body = Readable.from([Buffer.from(text)]);
     const { error } = await ask(client, { method: 'POST', body, headers: ['content-length', '2'] });
-    assert.match(error.message, /stated length/);
+    assert.equal(error.code, 'UND_ERR_REQ_CONTENT_LENGTH_MISMATCH');
   }
   await until(() => sockets.length === 4 && sockets.every(({ destroyed }) => destroyed));
   assert.deepEqual(complete, []);
@@ -142,6 +132,7 @@ test('a body that fails or has another length than stated never looks complete',
 
 test('a connection is not reused if anything could be left on it', async (t) => {
   const upload = new PassThrough();
+  upload.write('the first part');
   const cases = [
     [`${empty}HTTP/1.1 200 OK\r\n`, {}],
     ['HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: 0\r\n\r\n', {}],
@@ -175,40 +166,6 @@ test('data on an idle connection does not become the response to the next reques
   assert.equal(sockets.length, 2);
 });
 
-test('reuses the connection that was used last, until it has been idle for too long', async (t) => {
-  const held = [];
-  const { client, clock, sockets } = await start(
-    t,
-    rawServer((socket) => held.push(socket)),
-  );
-  const both = [ask(client), ask(client)];
-  await until(() => held.length === 2);
-  held[1].write(empty);
-  await Promise.race(both);
-  held[0].write(empty);
-  await Promise.all(both);
-  clock.advance(3_999);
-  const third = ask(client);
-  assert.equal(await until(() => held[2]), held[0]);
-  held[2].write(empty);
-  await third;
-  clock.advance(1);
-  await until('the unused one is closed', () => held[1].destroyed);
-  clock.advance(4_000);
-  send(client);
-  await until(() => held[3]);
-  assert.equal(sockets.length, 3);
-});
-
-test('keeps a limited number of idle connections', async (t) => {
-  const { client, opened } = await start(
-    t,
-    rawServer((socket) => socket.write(empty)),
-  );
-  await Promise.all(Array.from({ length: 300 }, () => ask(client)));
-  assert.equal(opened.filter(({ destroyed }) => !destroyed).length, 256);
-});
-
 test('above the limit of connections, requests wait in order; cancelled ones are never sent', async (t) => {
   const paths = [];
   const respond = (socket, head) => {
@@ -226,7 +183,7 @@ test('above the limit of connections, requests wait in order; cancelled ones are
 });
 
 test('says whether a failed request may have arrived', async (t) => {
-  const unreachable = new HttpClient(`http://127.0.0.1:${await lastingPort()}`, { connect, clock: new ManualClock() });
+  const unreachable = new HttpClient(`http://127.0.0.1:${await lastingPort()}`, { connect });
   const body = new PassThrough();
   const refused = await ask(unreachable, { method: 'POST', body });
   assert.deepEqual([refused.error.code, refused.sent, body.destroyed], ['ECONNREFUSED', false, false]);
@@ -298,16 +255,49 @@ test('a paused response is not read, and its flow cannot pause the next one', as
   flow.resume();
   await large;
   assert.equal(bytes, size);
-  await ask(client, {}, { started });
+  await turn();
   flow.pause();
   assert.equal((await ask(client)).status, 200);
   assert.equal(sockets.length, 1);
 });
 
+test('a response that has arrived completely survives the end of its connection during a pause', async (t) => {
+  const { client } = await start(
+    t,
+    rawServer((socket) => socket.end('HTTP/1.1 200 OK\r\nContent-Length: 1\r\n\r\na')),
+  );
+  const flows = [];
+  const sink = { started: (_status, _headers, flow) => flows.push(flow), received: () => flows[0].pause() };
+  assert.equal((await ask(client, {}, sink)).error, undefined);
+});
+
+test('a response that could be read in two ways fails', async (t) => {
+  const ok = 'HTTP/1.1 200 OK\r\n';
+  const lengths = ['', '+1', '1, 1', '0x1', '1e1', '1\r\nContent-Length: 1', '1\r\nTransfer-Encoding: chunked'];
+  const chunks = ['\r\n', '-1\r\n', '0x1\r\n', '1 2\r\n', '1;a\nb\r\n', '1\r\nab\r\n', '1\na'];
+  const lines = ['A : b', ': b', 'A', 'A: b\r\n c', 'A: b\rC: d', 'A: b\nC: d', 'A: \0', `A: ${'b'.repeat(16_384)}`];
+  const responses = [
+    'SSH-2.0-OpenSSH\r\n',
+    'HTTP/1.1 200 OK\nContent-Length: 0\n\n',
+    'HTTP/1.1 20 OK\r\n\r\n',
+    'HTTP/1.1 2000\r\n\r\n',
+    ...lines.map((line) => `${ok}${line}\r\nContent-Length: 0\r\n\r\n`),
+    ...lengths.map((length) => `${ok}Content-Length: ${length}\r\n\r\n`),
+    ...chunks.map((body) => `${ok}Transfer-Encoding: chunked\r\n\r\n${body}`),
+  ];
+  const { client } = await start(
+    t,
+    rawServer((socket, head) => socket.write(responses[Number(/\d+/.exec(head))])),
+  );
+  for (const [i, text] of responses.entries()) assert.ok((await ask(client, { path: `/${i}` })).error, text);
+});
+
 test('an upgrade hands over the socket with the bytes that followed the head', async (t) => {
   const { client } = await start(
     t,
-    rawServer((socket, head) => socket.end(`HTTP/1.1 101 x\r\nUpgrade: websocket\r\n\r\n${head}`)),
+    rawServer((socket, head) =>
+      socket.end(`HTTP/1.1 101 x\r\nConnection: upgrade\r\nUpgrade: websocket\r\n\r\n${head}`),
+    ),
   );
   const { socket } = await ask(client, { upgrade: true });
   client.destroy();

@@ -1,149 +1,156 @@
-import type { buildConnector } from 'undici';
-import type { Clock } from '../clock.ts';
-import { ClientRequest } from './client-request.ts';
-import { Connection, type ConnectionOwner } from './connection.ts';
-import type { HttpRequestOptions, OutgoingRequest, ResponseSink } from './exchange.ts';
-import { IdleConnections } from './idle-connections.ts';
-import { type RequestHead, requestHead } from './request-head.ts';
-import { ResponseHeads } from './response-head.ts';
+import { type Duplex, Readable } from 'node:stream';
+import { type buildConnector, type Dispatcher, Pool } from 'undici';
+import { Connection, type ConnectionHandler } from './connection.ts';
+import type { Flow, HttpRequestOptions, OutgoingRequest, ReceivedHeaders, ResponseSink } from './exchange.ts';
 
 export interface HttpClientOptions {
   /** See `connector`. */
   readonly connect: buildConnector.connector;
-  /** Further requests wait for a free connection, until they are cancelled. Default: no limit. */
+  /** Further requests wait for a free connection. Default: no limit. */
   readonly maxConnections?: number;
-  readonly clock: Clock;
+  /** Longest time without data from the server, before and during a response. Default: no limit. */
+  readonly silenceMs?: number;
+  /** After this time, an idle connection is closed. */
+  readonly idleMs?: number;
 }
 
-const neverSent: OutgoingRequest = { sent: false, cancel: () => {} };
+/** Shorter than the 5 s after which Node's HTTP servers close idle connections: a request sent on a closing connection is lost. */
+const defaultIdleMs = 4_000;
 
 /**
- * Sends requests by HTTP/1.1 to one server, and reuses its connections. It has no timeouts for responses and does not retry: callers know
- * better when to do that, and limit how many requests are open. docs/decisions/0006 says why this is not a library.
+ * Sends requests by HTTP/1.1 to one server, with undici's `dispatch`. It does not retry, follows no redirects and ignores the proxy settings
+ * of the environment. Callers limit how many requests are open.
  */
 export class HttpClient {
-  readonly #address: buildConnector.Options & { readonly host: string };
-  readonly #connect: buildConnector.connector;
-  readonly #maxConnections: number;
-  readonly #heads = new ResponseHeads();
-  readonly #open = new Set<Connection>();
-  readonly #idle: IdleConnections;
-  /** Requests without a connection, oldest first. */
-  readonly #waiting: ClientRequest[] = [];
-  /** Requests for which a connection is being opened. */
-  readonly #connecting = new Set<ClientRequest>();
-  #isDispatchDue = false;
-  /** Set once the client accepts no more requests. */
-  #closed: PromiseWithResolvers<void> | undefined;
+  readonly #pool: Pool;
+  #closed: Promise<void> | undefined;
 
   /** Only the origin of `url` is used. */
-  constructor(url: string, { connect, maxConnections = Number.POSITIVE_INFINITY, clock }: HttpClientOptions) {
-    const { protocol, host, hostname, port } = new URL(url);
-    this.#address = { protocol, host, hostname: hostname.replace(/^\[|\]$/g, ''), port };
-    this.#connect = connect;
-    this.#maxConnections = maxConnections;
-    this.#idle = new IdleConnections(clock);
+  constructor(url: string, { connect, maxConnections, silenceMs = 0, idleMs = defaultIdleMs }: HttpClientOptions) {
+    const times = {
+      headersTimeout: silenceMs,
+      bodyTimeout: silenceMs,
+      keepAliveTimeout: idleMs,
+      keepAliveMaxTimeout: idleMs,
+    };
+    this.#pool = new Pool(new URL(url).origin, {
+      connect,
+      connections: maxConnections ?? null,
+      allowH2: false,
+      factory: (origin) => new Connection(origin, times, connect),
+    });
   }
 
-  /** Never throws: `sink` gets all errors, possibly before this returns. The headers may be changed afterwards. */
-  send(options: HttpRequestOptions, sink: ResponseSink): OutgoingRequest {
-    let head: RequestHead;
-    try {
-      if (this.#closed !== undefined) throw closedError();
-      head = requestHead(options, this.#address.host);
-    } catch (error) {
-      sink.failed(error as Error, false);
-      return neverSent;
-    }
-    const request = new ClientRequest(options, head, this.#heads, sink);
-    this.#waiting.push(request);
-    this.#dispatchSoon();
+  /** Never throws: `sink` gets all errors, possibly before this returns. Without `maxConnections`, the headers may be changed afterwards. */
+  send({ method, path, headers, body, upgrade }: HttpRequestOptions, sink: ResponseSink): OutgoingRequest {
+    const request = new DispatchedRequest(body, sink);
+    // undici does not change the headers.
+    const options = {
+      method,
+      path,
+      headers: headers as string[],
+      body: body ?? null,
+      upgrade: upgrade ? 'websocket' : null,
+    };
+    this.#pool.dispatch(options, request);
     return request;
-  }
-
-  /** Sends waiting requests now. It is for callers that have just waited for the event loop themselves, in an immediate or a timer. */
-  dispatchNow(): void {
-    this.#dispatch();
   }
 
   /** Accepts no more requests. Resolves when the open ones have ended and all connections are closed. */
   close(): Promise<void> {
-    this.#closed ??= Promise.withResolvers();
-    this.#dispatchSoon();
-    return this.#closed.promise;
+    this.#closed ??= this.#pool.close();
+    return this.#closed;
   }
 
   /** Closes all connections now. Open requests fail. */
   destroy(): void {
-    void this.close();
-    for (const request of [...this.#waiting, ...this.#connecting]) request.fail(closedError());
-    for (const connection of this.#open) connection.close(closedError());
+    const destroyed = this.#pool.destroy();
+    this.#closed ??= destroyed;
   }
-
-  /**
-   * Requests wait until the event loop has reported what has arrived on idle connections. Otherwise one could be sent where the server has
-   * closed already, or get data that the server sent before as its response.
-   */
-  #dispatchSoon(): void {
-    if (this.#isDispatchDue || (this.#waiting.length === 0 && this.#closed === undefined)) return;
-    this.#isDispatchDue = true;
-    setImmediate(this.#dispatch);
-  }
-
-  readonly #dispatch = (): void => {
-    this.#isDispatchDue = false;
-    // Sinks may send further requests meanwhile, which wait for the next turn.
-    const { length } = this.#waiting;
-    const first = this.#waiting.findIndex((request) => !request.hasEnded && !this.#start(request));
-    this.#waiting.splice(0, first === -1 ? length : first);
-    if (this.#closed === undefined || this.#waiting.length > 0) return;
-    this.#idle.closeAll();
-    if (this.#open.size + this.#connecting.size === 0) this.#closed.resolve();
-  };
-
-  /** Returns false if the request has to wait for a connection. */
-  #start(request: ClientRequest): boolean {
-    const idle = this.#idle.take();
-    if (idle !== undefined) request.start(idle);
-    else if (this.#open.size + this.#connecting.size < this.#maxConnections) this.#openFor(request);
-    else return false;
-    return true;
-  }
-
-  #openFor(request: ClientRequest): void {
-    const opened: buildConnector.Callback = (error, socket) => {
-      this.#connecting.delete(request);
-      this.#dispatchSoon();
-      if (error !== null) {
-        request.fail(error);
-        return;
-      }
-      const connection = new Connection(socket, this.#owner);
-      this.#open.add(connection);
-      if (request.hasEnded) connection.release(Number.POSITIVE_INFINITY);
-      else request.start(connection);
-    };
-    this.#connecting.add(request);
-    try {
-      this.#connect(this.#address, opened);
-    } catch (error) {
-      opened(error as Error, null);
-    }
-  }
-
-  readonly #owner: ConnectionOwner = {
-    onIdle: (connection, serverIdleMs) => {
-      this.#idle.add(connection, serverIdleMs);
-      this.#dispatchSoon();
-    },
-    onGone: (connection) => {
-      this.#open.delete(connection);
-      this.#idle.delete(connection);
-      this.#dispatchSoon();
-    },
-  };
 }
 
-function closedError(): Error {
-  return new Error('the connections to this server are closed');
+type Controller = Dispatcher.DispatchController;
+
+const cancelled = new Error('the request was cancelled');
+
+/** Translates undici's events for one request into those of `ResponseSink`. */
+class DispatchedRequest implements ConnectionHandler, OutgoingRequest, Flow {
+  sent = false;
+  connection: Connection | undefined = undefined;
+  readonly #body: HttpRequestOptions['body'];
+  /** Undefined once the request has ended. */
+  #sink: ResponseSink | undefined;
+  /** Undefined before the request has a connection, and once it has ended. */
+  #controller: Controller | undefined = undefined;
+  /** What is missing of the response's body. Not a number unless the response states its length. */
+  #missingBytes = Number.NaN;
+  #needsCleanClose = false;
+
+  constructor(body: HttpRequestOptions['body'], sink: ResponseSink) {
+    this.#body = body;
+    this.#sink = sink;
+  }
+
+  cancel(): void {
+    const controller = this.#controller;
+    this.#end();
+    controller?.abort(cancelled);
+  }
+
+  /** Not after the last byte: undici would fail the complete response if the server closed the connection during the pause. */
+  pause(): void {
+    if (this.#missingBytes !== 0) this.#controller?.pause();
+  }
+
+  resume(): void {
+    this.#controller?.resume();
+  }
+
+  onRequestStart(controller: Controller): void {
+    // undici cannot cancel a request that waits for a connection. Throwing drops it and keeps the connection; `abort` would close that.
+    if (this.#sink === undefined) throw cancelled;
+    this.#controller = controller;
+    this.sent = true;
+  }
+
+  onRequestUpgrade(_controller: Controller, _status: number, headers: ReceivedHeaders, socket: Duplex): void {
+    this.#end()?.upgraded(headers, socket.pause());
+  }
+
+  onResponseStart(_controller: Controller, status: number, headers: ReceivedHeaders): void {
+    if (status < 102) throw new Error(`received the unexpected status ${status}`);
+    if (status < 200) {
+      this.#sink?.interim(status, headers);
+      return;
+    }
+    const { 'content-length': length, 'transfer-encoding': coding } = headers;
+    this.#missingBytes = Number(length);
+    // Simple servers reset the connection after an error, because they have not read the body of the request.
+    this.#needsCleanClose = length === undefined && coding === undefined && status < 400;
+    this.#sink?.started(status, headers, this);
+  }
+
+  onResponseData(_controller: Controller, chunk: Buffer): void {
+    this.#missingBytes -= chunk.length;
+    if (chunk.length > 0) this.#sink?.received(chunk);
+  }
+
+  onResponseEnd(): void {
+    const error = this.#needsCleanClose ? this.connection?.error : undefined;
+    if (error === undefined) this.#end()?.ended();
+    else this.#end()?.failed(error, true);
+  }
+
+  onResponseError(_controller: Controller, error: Error): void {
+    this.#end()?.failed(error, this.sent);
+  }
+
+  /** Returns the sink for its last call, unless the request has ended before. */
+  #end(): ResponseSink | undefined {
+    const sink = this.#sink;
+    this.#sink = undefined;
+    this.#controller = undefined;
+    if (this.sent && this.#body instanceof Readable) this.#body.destroy();
+    return sink;
+  }
 }
