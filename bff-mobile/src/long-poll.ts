@@ -1,12 +1,9 @@
+import type { SyncResponse } from '@grapevine/shared/contracts/node-api.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import type { z } from 'zod';
-import type { syncSchema } from './contract/responses.ts';
-import type { ResourcePorts } from './resource.ts';
-
-export type Delta = z.output<typeof syncSchema>;
+import type { EndpointPorts } from './endpoint.ts';
 
 /** Reads new messages after `since`; with `consistency`, only from a node that has everything that it covers. */
-export type ReadDelta = (since: string | undefined, consistency: string | undefined) => Promise<Delta>;
+export type ReadDelta = (since: string | undefined, consistency: string | undefined) => Promise<SyncResponse>;
 
 /** Milliseconds between two reads of a waiting sync while no node reports changes. */
 const pollMs = 1_000;
@@ -16,10 +13,10 @@ const pollMs = 1_000;
  * stops. Its token always covers `since`. Throws `NOT_YET` if no node has everything that `required` covers.
  */
 export async function pollDelta(
-  { changes, clock }: Pick<ResourcePorts, 'changes' | 'clock'>,
+  { changes, clock }: Pick<EndpointPorts, 'changes' | 'clock'>,
   { since, required, topics, waitMs, signal }: PollRequest,
   read: ReadDelta,
-): Promise<Delta> {
+): Promise<SyncResponse> {
   const deadlineMs = clock.monotonicMs() + waitMs;
   using watch = changes.watch(new Set(topics));
   let from = since;
@@ -37,7 +34,7 @@ export async function pollDelta(
   }
 }
 
-function hasNews({ items, erased = [] }: Delta): boolean {
+function hasNews({ items, erased = [] }: SyncResponse): boolean {
   return items.length + erased.length > 0;
 }
 
@@ -58,7 +55,7 @@ async function readCovered(
   read: ReadDelta,
   since: string | undefined,
   consistency: string | undefined,
-): Promise<Delta> {
+): Promise<SyncResponse> {
   try {
     return await read(since, consistency);
   } catch (error) {

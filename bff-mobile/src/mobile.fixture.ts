@@ -35,7 +35,7 @@ export async function startMobile(nodes = 3, requestTimeoutMs = 30_000): Promise
   const parts = await startBffParts('bff-mobile', nodes, requestTimeoutMs);
   const { nodeCluster: cluster, client, logged, identity } = parts;
   const changes = client.followChanges();
-  const server = createMobileServer({ ...parts, changes, maxRequestBytes });
+  const server = createMobileServer({ ...parts, cluster: client, logger: parts.log, changes, maxRequestBytes });
   const http = await listen(server, { name: 'bff-mobile', host: '127.0.0.1', port: 0, portFlag: '-', drainMs: 0 });
   const call = (path: string, init: RequestInit = {}): Promise<Response> =>
     fetch(`${http.url}/mobile/v1${path}`, { ...init, headers: { ...identity(), ...headersOf(init) } });

@@ -1,117 +1,74 @@
-import type { Server } from 'node:http';
-import type { Clock } from '@grapevine/shared/clock.ts';
-import type { ClusterClient } from '@grapevine/shared/cluster-client/cluster-client.ts';
-import type { TopicChanges } from '@grapevine/shared/cluster-client/topic-changes.ts';
-import { maxForwardedHeaderBytes } from '@grapevine/shared/contracts/headers.ts';
+import type { Server, ServerResponse } from 'node:http';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { type BffRequest, createBffServer, type Middleware, unknownPath } from '@grapevine/shared/http/bff-server.ts';
+import { bffProbes } from '@grapevine/shared/http/health.ts';
 import type { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
-import { servePlainRequests } from '@grapevine/shared/http/plain-connections.ts';
-import { createInternalServer } from '@grapevine/shared/http/tls-server.ts';
-import type { IdentityVerifier } from '@grapevine/shared/identity/identity.ts';
+import { observeRequests, type RequestObservers } from '@grapevine/shared/http/observe-requests.ts';
 import { traceRequests } from '@grapevine/shared/tracing/trace-requests.ts';
 import type { Tracing } from '@grapevine/shared/tracing/tracing.ts';
-import express, { type ErrorRequestHandler, Router } from 'express';
-import type { Logger } from 'pino';
-import type { Registry } from 'prom-client';
-import { compressResponses } from './compress.ts';
-import { clientCacheHeaders } from './gateway-cache-headers.ts';
-import { observeRequests, RequestObserver } from './observe-requests.ts';
-import { handlePublishes } from './plain-publishes.ts';
-import { noSuchPath, problemReporter } from './problems.ts';
-import { jsonReader } from './read-json.ts';
-import { serveConsistency } from './routes/consistency.ts';
-import { serveDeadLetters, serveRedrive } from './routes/dead-letters.ts';
-import { serveDocumentation } from './routes/documentation.ts';
-import { serveHealth } from './routes/health.ts';
-import { serveMessage, serveMessageProof } from './routes/message.ts';
-import { serveOutbox } from './routes/outbox.ts';
-import { serveQueue, serveQueues, serveReplay } from './routes/queues.ts';
-import { serveSchema, serveSchemaCheck, serveSchemas } from './routes/schemas.ts';
-import { serveSync } from './routes/sync.ts';
-import { serveTopicMessages, serveTopicState } from './routes/topic-messages.ts';
-import { serveTopics } from './routes/topics.ts';
+import { type NextFunction, Router } from 'express';
+import { clientCacheHeaders } from './cache-headers.ts';
+import type { Endpoint } from './endpoint.ts';
+import { endpoints } from './endpoints.ts';
+import { serveDocument, servePage } from './openapi/serve-documentation.ts';
+import { sendReply } from './reply.ts';
+import { type ServePorts, serveEndpoint } from './serve-endpoint.ts';
 import { UnchangedPages } from './unchanged-pages.ts';
 
-export interface ServerPorts {
-  readonly client: ClusterClient;
-  /** Wakes long polls. */
-  readonly changes: TopicChanges;
-  /** Verifies identity headers from the gateway. */
-  readonly verifier: IdentityVerifier;
-  readonly clock: Clock;
-  readonly log: Logger;
-  readonly registry: Registry;
-  readonly maxRequestBytes: number;
+export interface ServerPorts extends Omit<ServePorts, 'pages'>, RequestObservers {
   /** Certificates, if gateways have to use TLS. */
   readonly tls?: MutualTls | undefined;
   /** Receives spans; undefined if tracing is off. */
   readonly tracing?: Tracing | undefined;
 }
 
-/** Longer than the gateway keeps an idle connection: if this side closed first, a request could meet a closed socket. */
-const keepAliveTimeoutMs = 65_000;
-/** Time for a complete request to arrive; the gateway has its own, shorter limit for slow clients. */
-const requestTimeoutMs = 60_000;
-
 /** Creates the server for the mobile API without starting it. The gateway sends complete paths, which begin with `/mobile/v1`. */
 export function createMobileServer(ports: ServerPorts): Server {
-  const app = express();
-  app.disable('x-powered-by');
-  app.set('query parser', 'simple');
-  // Express hashes responses that have no ETag of their own.
-  app.set('etag', 'weak');
-  const observer = new RequestObserver(ports.log, ports.clock, ports.registry);
-  app.use(observeRequests(observer));
-  serveHealth(app, ports.client, ports.verifier, ports.registry);
-  app.use(traceRequests(ports.tracing));
-  const { changes, verifier, tracing } = ports;
-  const pages = new UnchangedPages({ changes, verifier, recordsTraces: tracing !== undefined });
-  app.use('/mobile/v1', compressResponses(), createApi(ports, pages));
-  app.use(noSuchPath);
-  const reportProblem = problemReporter(ports.log);
-  // Express recognizes an error handler by its four parameters.
-  const handleError: ErrorRequestHandler = (thrown, request, response, _next) =>
-    reportProblem(thrown, request, response);
-  app.use(handleError);
-  const limits = {
-    keepAliveTimeout: keepAliveTimeoutMs,
-    requestTimeout: requestTimeoutMs,
-    maxHeaderSize: maxForwardedHeaderBytes,
-  };
-  const server = createInternalServer(limits, app, ports.tls);
-  const plainLimits = { ...limits, maxBodyBytes: ports.maxRequestBytes };
-  const publishes = handlePublishes(ports, observer, reportProblem);
-  const reads = pages.handler(observer);
-  servePlainRequests(server, plainLimits, (request) => publishes(request) ?? reads(request));
-  return server;
+  const router = Router();
+  const help = 'Time from the request line to the end of the response, by route.';
+  router.use(observeRequests(ports, { help, byRoute: true }));
+  router.use('/mobile/v1', apiRouter(ports));
+  for (const [path, serve] of bffProbes(ports)) router.get(path, serve);
+  return createBffServer(router, ports.logger, ports.tls);
 }
 
-function createApi({ client, changes, clock, verifier, maxRequestBytes }: ServerPorts, pages: UnchangedPages): Router {
+function apiRouter(ports: ServerPorts): Router {
   // One URL per resource: variants in case or with a trailing slash would be separate cache entries.
   const router = Router({ caseSensitive: true, strict: true });
-  const resources = { client, changes, clock, verifier, pages, readJson: jsonReader(maxRequestBytes) };
-  router.use((request, response, next) => {
-    // Responses depend on the caller and must be revalidated. This applies to 304 too, because caches take over its headers.
-    response.set(clientCacheHeaders);
-    // Browsers add `no-cache` to a fetch with If-None-Match, and Express would then never respond with 304.
-    delete request.headers['cache-control'];
-    next();
-  });
-  serveDocumentation(router);
-  serveTopics(router, resources);
-  serveTopicMessages(router, resources);
-  serveTopicState(router, resources);
-  serveMessage(router, resources);
-  serveMessageProof(router, resources);
-  serveSync(router, resources);
-  serveOutbox(router, resources);
-  serveSchemas(router, resources);
-  serveSchema(router, resources);
-  serveSchemaCheck(router, resources);
-  serveQueues(router, resources);
-  serveQueue(router, resources);
-  serveReplay(router, resources);
-  serveDeadLetters(router, resources);
-  serveRedrive(router, resources);
-  serveConsistency(router, resources);
+  router.use(traceRequests(ports.tracing));
+  const servePorts = { ...ports, pages: new UnchangedPages(ports.changes) };
+  for (const [path, declared] of Map.groupBy(endpoints, ({ path }) => path)) {
+    const handlers = declared.map((endpoint) => [endpoint.method, serveEndpoint(endpoint, servePorts)] as const);
+    addResource(router, path.replaceAll(/\{(\w+)\}/g, ':$1'), new Map(handlers));
+  }
+  // The documentation needs no authentication, because it contains no stored data.
+  addResource(router, '/openapi.json', new Map([['get', serveDocument()]]));
+  addResource(router, '/docs', new Map([['get', servePage()]]));
+  router.use(rejectUnknownPath, varyProblems);
   return router;
+}
+
+const methods = ['get', 'head', 'post', 'put', 'patch', 'delete'] as const;
+
+/** Adds the routes of one resource: its handlers, OPTIONS, and `METHOD_NOT_ALLOWED` for all other methods. GET also handles HEAD. */
+function addResource(router: Router, path: string, handlers: ReadonlyMap<Endpoint['method'], Middleware>): void {
+  const route = router.route(path);
+  for (const [method, handler] of handlers) route[method](handler);
+  const served = methods.filter((method) => handlers.has(method === 'head' ? 'get' : method));
+  const allow = [...served, 'options'].join(', ').toUpperCase();
+  route.options((request, response) => sendReply(request, response, { status: 204, headers: { allow } }));
+  route.all((request, response) => {
+    response.setHeader('allow', allow);
+    throw new GrapevineError('METHOD_NOT_ALLOWED', `Found ${request.method}; expected one of ${allow}.`);
+  });
+}
+
+function rejectUnknownPath({ url = '', originalUrl }: BffRequest): never {
+  throw unknownPath({ url: originalUrl }, url.startsWith('/topics/') ? ' Write a slash in a topic name as %2F.' : '');
+}
+
+/** Problem documents have the `Vary` of all other responses. Express recognizes an error handler by its four parameters. */
+function varyProblems(error: unknown, _request: BffRequest, response: ServerResponse, next: NextFunction): void {
+  if (!response.headersSent) response.setHeader('vary', clientCacheHeaders.vary);
+  next(error);
 }

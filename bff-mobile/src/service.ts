@@ -13,12 +13,12 @@ const drainMs = 5_000;
 const idleGraceMs = 2_000;
 
 /** Starts the service. Throws `CONFIG_INVALID` for unusable key files and `PORT_TAKEN` if the port is in use. */
-export async function startMobileService(config: Config, log: Logger): Promise<StartedService> {
+export async function startMobileService(config: Config, logger: Logger): Promise<StartedService> {
   const { host, port, maxRequestBytes } = config.bffMobile;
   await using opened = new AsyncDisposableStack();
-  const bff = opened.use(await openBff(serviceName, 'bffMobile', config, log));
+  const bff = opened.use(await openBff(serviceName, 'bffMobile', config, logger));
   const changes = bff.cluster.followChanges();
-  const server = createMobileServer({ ...bff, client: bff.cluster, changes, log, maxRequestBytes });
+  const server = createMobileServer({ ...bff, changes, logger, maxRequestBytes });
   const portFlag = 'bffMobile.port or GRAPEVINE_BFF_MOBILE__PORT';
   const http = await listen(server, { name: serviceName, host, port, portFlag, drainMs, idleGraceMs });
   opened.defer(() => http.stop());

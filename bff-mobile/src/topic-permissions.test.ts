@@ -5,8 +5,8 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
+import { endpoints } from './endpoints.ts';
 import { type MobileUnderTest, post, startMobile } from './mobile.fixture.ts';
-import { operations } from './openapi/operations.ts';
 
 const secret = { topic: 'team-a/plans', body: 'launch at dawn', key: 'apollo', headers: { code: 'umbrella' } };
 /** A group requires permission to read its topics, whether they exist or not. */
@@ -40,7 +40,7 @@ const queries = {
 
 test('no read returns anything of a topic that the caller may not read', async () => {
   const found = [];
-  for (const { path } of operations.filter(({ method }) => method === 'get')) {
+  for (const { path } of endpoints.filter(({ method }) => method === 'get')) {
     for (const query of ['', ...(queries[path] ?? [])]) {
       const url = urlOf(path, { topic: secret.topic, pattern: secret.topic, group: 'planners', id }) + query;
       const known = await (await mobile.call(url)).text();
@@ -68,7 +68,7 @@ test('no read returns anything of a topic that the caller may not read', async (
 });
 
 test('a message can be published only to topics that the caller may write', async () => {
-  const writes = operations.filter(({ method }) => method === 'post').map(({ path }) => path);
+  const writes = endpoints.filter(({ method }) => method === 'post').map(({ path }) => path);
   const queueWrites = ['/queues/{group}/replay', '/queues/{group}/redrive'];
   const known = ['/topics/{topic}/messages', '/outbox', '/schemas/{pattern}/check', ...queueWrites];
   assert.deepEqual(writes, known, 'add new ones here');

@@ -3,10 +3,12 @@ import { readFileSync } from 'node:fs';
 import { after, before, test } from 'node:test';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { scopes } from '@grapevine/shared/identity/scopes.ts';
+import { commonErrors } from '../contract/errors.ts';
+import type { Endpoint } from '../endpoint.ts';
+import { endpoints } from '../endpoints.ts';
 import { type MobileUnderTest, post, startMobile, withScopes } from '../mobile.fixture.ts';
-import { checkAnswer } from '../testing/described-response.ts';
+import { checkResponse } from '../testing/described-response.ts';
 import { openApiDocument } from './document.ts';
-import { commonErrors, type OperationDescription, operations } from './operations.ts';
 
 let mobile: MobileUnderTest;
 let id: string;
@@ -19,10 +21,7 @@ before(async () => {
 after(() => mobile.stop());
 
 /** Returns a valid request for the operation. */
-function requestFor(
-  { method, path, query, body }: OperationDescription,
-  more: RequestInit = {},
-): [string, RequestInit] {
+function requestFor({ method, path, query, body }: Endpoint, more: RequestInit = {}): [string, RequestInit] {
   const address = path
     .replace('{topic}', 'described')
     .replace('{pattern}', 'sketched')
@@ -35,7 +34,7 @@ function requestFor(
   ];
 }
 
-async function call(operation: OperationDescription, more: RequestInit = {}): Promise<Response> {
+async function call(operation: Endpoint, more: RequestInit = {}): Promise<Response> {
   return mobile.call(...requestFor(operation, more));
 }
 
@@ -58,29 +57,29 @@ test('all references have a target', () => {
 });
 
 test('every operation responds as described, and with 304 to its own ETag', async () => {
-  for (const operation of operations) {
+  for (const operation of endpoints) {
     const response = await call(operation);
-    const [first] = operation.answers;
+    const [first] = operation.responses;
     assert.equal(response.status, first?.status, operation.id);
     const etag = response.headers.get('etag');
-    await checkAnswer(operation, response);
-    if (!operation.answers.some(({ status }) => status === 304)) continue;
+    await checkResponse(operation, response);
+    if (!operation.responses.some(({ status }) => status === 304)) continue;
     const again = await call(operation, { headers: { 'if-none-match': String(etag) } });
     assert.equal(again.status, 304, operation.id);
-    await checkAnswer(operation, again);
+    await checkResponse(operation, again);
   }
 });
 
 test('the document describes a publish that too few nodes have in time', async () => {
-  const publish = operations.find((operation) => operation.id === 'publish');
+  const publish = endpoints.find((operation) => operation.id === 'publish');
   assert.ok(publish !== undefined);
   const response = await mobile.call('/topics/described/messages?acks=64&timeoutMs=0', post({ body: 'held by few' }));
   assert.equal(response.status, 202);
-  await checkAnswer(publish, response);
+  await checkResponse(publish, response);
 });
 
 test('for every error of a node, clients get a response that the document describes', async () => {
-  for (const operation of operations) {
+  for (const operation of endpoints) {
     for (const code of [...commonErrors, ...operation.errors]) {
       for (const node of mobile.cluster.nodes) {
         node.failure = new GrapevineError(code, 'for the test', { retryAfterSeconds: 1 });
@@ -89,37 +88,38 @@ test('for every error of a node, clients get a response that the document descri
       for (const node of mobile.cluster.nodes) node.failure = undefined;
       // Unreachable nodes are part of the consistency report, so it does not fail.
       assert.ok(response.status >= 400 || operation.id === 'getConsistency', `${operation.id} ${code}`);
-      await checkAnswer(operation, response);
+      await checkResponse(operation, response);
     }
   }
 });
 
 test('the document describes the errors for invalid requests', async () => {
-  for (const operation of operations) {
+  for (const operation of endpoints) {
     const { method, path, query, body, scope } = operation;
     const other = scopes.find((one) => ![scope].flat().includes(one)) ?? 'messages:read';
-    await checkAnswer(operation, await call(operation, { headers: { 'grapevine-identity': 'none' } }));
+    await checkResponse(operation, await call(operation, { headers: { 'grapevine-identity': 'none' } }));
     const refused = withScopes(mobile, other);
-    await checkAnswer(operation, await call(operation, refused));
+    await checkResponse(operation, await call(operation, refused));
     const [address, init] = requestFor(operation);
     const separator = address.includes('?') ? '&' : '?';
     for (const search of ['unknown=1', ...Object.keys(query?.shape ?? {}).map((name) => `${name}=%00`)]) {
       const response = await mobile.call(`${address}${separator}${search}`, init);
       assert.equal(response.status, 400, `${operation.id} ${search}`);
-      await checkAnswer(operation, response);
+      await checkResponse(operation, response);
     }
     if (path.includes('{id}')) {
       for (const unknown of ['f'.repeat(64), 'x']) {
         const response = await mobile.call(path.replace('{id}', unknown), init);
         assert.equal(response.status, 404);
-        await checkAnswer(operation, response);
+        await checkResponse(operation, response);
       }
     }
-    if (path.includes('{topic}')) await checkAnswer(operation, await mobile.call(path.replace('{topic}', '%00'), init));
+    if (path.includes('{topic}'))
+      await checkResponse(operation, await mobile.call(path.replace('{topic}', '%00'), init));
     for (const bad of body === undefined ? [] : ['', '{', '[]', '"\ud800"', `"${'x'.repeat(600_000)}"`]) {
       for (const type of ['application/json', 'text/plain']) {
         const request = { ...post(bad, { 'content-type': type }), method: method.toUpperCase() };
-        await checkAnswer(operation, await mobile.call(address, request));
+        await checkResponse(operation, await mobile.call(address, request));
       }
     }
   }
@@ -133,6 +133,6 @@ test('document and page need no authentication, and the page may load nothing', 
   const page = await open('/docs');
   assert.match(String(page.headers.get('content-security-policy')), /^default-src 'none'; style-src 'sha256-/);
   const html = await page.text();
-  for (const { path, summary } of operations) assert.ok(html.includes(path) && html.includes(summary), path);
+  for (const { path, summary } of endpoints) assert.ok(html.includes(path) && html.includes(summary), path);
   assert.equal((await fetch(page.url, { method: 'POST' })).status, 405);
 });

@@ -1,13 +1,9 @@
 import { catalogue, type ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
 import { problemContentType, problemSchema } from '@grapevine/shared/errors/problem.ts';
 import { z } from 'zod';
-import {
-  type AnswerDescription,
-  answerHeaders,
-  commonErrors,
-  type OperationDescription,
-  operations,
-} from './operations.ts';
+import { commonErrors } from '../contract/errors.ts';
+import { type Endpoint, type ResponseDescription, responseHeaders } from '../endpoint.ts';
+import { endpoints } from '../endpoints.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 
@@ -26,9 +22,9 @@ const apiVersion = '1.1';
 /** Returns the OpenAPI 3.1 document of the mobile API, generated from the schemas that validate requests and responses. */
 export function openApiDocument(): Json {
   const schemas = new Map<string, z.ZodType>([['Problem', problemSchema]]);
-  for (const { body, answers } of operations) {
-    if (body !== undefined) schemas.set(body.name, body.of);
-    for (const { schema } of answers) if (schema !== undefined) schemas.set(schema.name, schema.of);
+  for (const { body, responses } of endpoints) {
+    if (body !== undefined) schemas.set(body.name, body.documented ?? body.of);
+    for (const { schema } of responses) if (schema !== undefined) schemas.set(schema.name, schema.of);
   }
   return {
     openapi: '3.1.0',
@@ -56,19 +52,19 @@ export function openApiDocument(): Json {
 
 /** Whether a schema describes a request body (before defaults are applied) or a response. */
 function ioOf(name: string): 'input' | 'output' {
-  return operations.some(({ body }) => body?.name === name) ? 'input' : 'output';
+  return endpoints.some(({ body }) => body?.name === name) ? 'input' : 'output';
 }
 
 function paths(): Json {
   const all: Record<string, Record<string, Json>> = {};
-  for (const operation of operations) {
+  for (const operation of endpoints) {
     all[operation.path] ??= {};
     Object.assign(all[operation.path] ?? {}, { [operation.method]: operationObject(operation) });
   }
   return all;
 }
 
-function operationObject(operation: OperationDescription): Json {
+function operationObject(operation: Endpoint): Json {
   const { id, tag, summary, description, scope, body } = operation;
   return {
     operationId: id,
@@ -87,11 +83,11 @@ function operationObject(operation: OperationDescription): Json {
             content: { 'application/json': { schema: reference(body.name), example: body.example } },
           },
         }),
-    responses: Object.fromEntries([...operation.answers.map(answer), ...errors(operation)]),
+    responses: Object.fromEntries([...operation.responses.map(responseEntry), ...errors(operation)]),
   };
 }
 
-function parameters({ parameters: described }: OperationDescription): readonly Json[] {
+function parameters({ parameters: described }: Endpoint): readonly Json[] {
   return described.map(({ name, in: place, schema, description }) => ({
     name,
     in: place,
@@ -101,24 +97,24 @@ function parameters({ parameters: described }: OperationDescription): readonly J
   }));
 }
 
-function queryParameters({ query }: OperationDescription): readonly Json[] {
+function queryParameters({ query }: Endpoint): readonly Json[] {
   return Object.entries(query?.shape ?? {}).map(([name, schema]) => {
     const { description, ...rest } = jsonSchema(schema as z.ZodType, 'input');
     return { name, in: 'query', required: false, description, schema: rest };
   });
 }
 
-function answer({ status, description, schema, headers, optional = [] }: AnswerDescription): [string, Json] {
+function responseEntry({ status, description, schema, headers, optional = [] }: ResponseDescription): [string, Json] {
   const content = schema === undefined ? {} : { content: { 'application/json': { schema: reference(schema.name) } } };
   const described = headers.map((name) => [
     name,
-    { description: answerHeaders[name], required: !optional.includes(name), schema: { type: 'string' } },
+    { description: responseHeaders[name], required: !optional.includes(name), schema: { type: 'string' } },
   ]);
   return [String(status), { description, headers: Object.fromEntries(described), ...content }];
 }
 
 /** Returns one response per status; its description lists all codes with this status. */
-function errors({ errors: own }: OperationDescription): readonly [string, Json][] {
+function errors({ errors: own }: Endpoint): readonly [string, Json][] {
   const byStatus = Map.groupBy([...commonErrors, ...own], (code) => catalogue[code].status);
   return [...byStatus]
     .sort(([a], [b]) => a - b)

@@ -1,7 +1,9 @@
 import { createHash } from 'node:crypto';
 import { catalogue } from '@grapevine/shared/errors/catalogue.ts';
 import { z } from 'zod';
-import { commonErrors, type OperationDescription, operations } from './operations.ts';
+import { commonErrors } from '../contract/errors.ts';
+import type { Endpoint } from '../endpoint.ts';
+import { endpoints } from '../endpoints.ts';
 
 const style = `
 :root{color-scheme:light dark;font:16px/1.5 system-ui,sans-serif}
@@ -33,10 +35,10 @@ export function openApiPage(): string {
 <p>All paths are below <code>/mobile/v1</code>. Machine-readable version: <a href="openapi.json">openapi.json</a> (OpenAPI 3.1).</p>
 <p>Send <code>Authorization: Bearer …</code> or <code>X-API-Key</code> with every request. Errors are problem documents (RFC 9457) with a <code>code</code>.</p>
 <nav aria-label="Operations"><ul>
-${operations.map(({ id, method, path, summary }) => `<li><a href="#${id}">${escapeHtml(summary)}</a> <code>${method.toUpperCase()} ${escapeHtml(path)}</code></li>`).join('\n')}
+${endpoints.map(({ id, method, path, summary }) => `<li><a href="#${id}">${escapeHtml(summary)}</a> <code>${method.toUpperCase()} ${escapeHtml(path)}</code></li>`).join('\n')}
 </ul></nav>
 <main>
-${operations.map(section).join('\n')}
+${endpoints.map(section).join('\n')}
 <h2>Errors of every operation</h2>
 ${errorTable(commonErrors)}
 </main>
@@ -45,8 +47,8 @@ ${errorTable(commonErrors)}
 `;
 }
 
-function section(operation: OperationDescription): string {
-  const { id, method, path, summary, description, scope, body, answers, errors } = operation;
+function section(operation: Endpoint): string {
+  const { id, method, path, summary, description, scope, body, responses, errors } = operation;
   return `<section aria-labelledby="${id}">
 <h2 id="${id}"><span class="method">${method.toUpperCase()}</span> <code>${escapeHtml(path)}</code></h2>
 <p><strong>${escapeHtml(summary)}.</strong> ${withCode(description)} Requires the scope ${[scope]
@@ -58,13 +60,13 @@ ${body === undefined ? '' : `<h3>Body</h3>\n<pre>${escapeHtml(JSON.stringify(bod
 <h3>Responses</h3>
 ${table(
   ['status', 'meaning', 'body'],
-  answers.map((one) => [`<code>${one.status}</code>`, withCode(one.description), fieldsOf(one.schema?.of)]),
+  responses.map((one) => [`<code>${one.status}</code>`, withCode(one.description), fieldsOf(one.schema?.of)]),
 )}
 ${errors.length === 0 ? '' : errorTable(errors)}
 </section>`;
 }
 
-function parameterTable({ parameters, query }: OperationDescription): string {
+function parameterTable({ parameters, query }: Endpoint): string {
   const rows = [
     ...parameters.map(({ name, in: place, description }) => [name, place, description] as const),
     ...Object.entries(query?.shape ?? {}).map(([name, schema]) => [name, 'query', describe(schema)] as const),
@@ -74,7 +76,7 @@ function parameterTable({ parameters, query }: OperationDescription): string {
   return `<h3>Parameters</h3>\n${table(['name', 'in', 'meaning'], cells)}`;
 }
 
-function errorTable(codes: OperationDescription['errors']): string {
+function errorTable(codes: Endpoint['errors']): string {
   return table(
     ['status', 'code', 'what to do'],
     codes.map((code) => [

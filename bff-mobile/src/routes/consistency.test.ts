@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, test } from 'node:test';
 import type { z } from 'zod';
-import { consistencySchema } from '../contract/responses.ts';
 import { type MobileUnderTest, startMobile } from '../mobile.fixture.ts';
+import { consistencySchema } from './consistency.ts';
 
 let mobile: MobileUnderTest;
 beforeEach(async () => {

@@ -1,23 +1,51 @@
-import { parseInput } from '@grapevine/shared/http/parse.ts';
-import type { Router } from 'express';
+import { consistencyReport } from '@grapevine/shared/cluster-client/consistency-report.ts';
+import { hashSchema, memberStateSchema, originSchema } from '@grapevine/shared/contracts/node-api.ts';
 import { z } from 'zod';
-import { noQuerySchema } from '../contract/requests.ts';
-import { consistencySchema } from '../contract/responses.ts';
-import { type ResourcePorts, serveResource } from '../resource.ts';
-import { run, storedDocument } from '../stored-documents.ts';
+import { ifNoneMatch } from '../contract/requests.ts';
+import { size } from '../contract/responses.ts';
+import { content, endpoint } from '../endpoint.ts';
 
-const consistency = storedDocument('consistency', z.object({ consistency: consistencySchema }));
+export const consistencySchema = z.object({
+  verdict: z.enum(['equal', 'behind', 'forked', 'unreachable']),
+  nodes: z.array(
+    z.object({
+      name: z.string(),
+      origin: originSchema,
+      state: memberStateSchema,
+      reachable: z.boolean(),
+      root: hashSchema.nullable().default(null),
+      messages: size.nullable().default(null),
+    }),
+  ),
+  pairs: z.array(
+    z.object({
+      a: z.string(),
+      b: z.string(),
+      /** State of `a` compared with `b`. */
+      state: z.enum(['equal', 'behind', 'ahead', 'diverged', 'forked', 'unreachable']),
+      by: size,
+    }),
+  ),
+});
 
-/** `GET /cluster/consistency`: checks now whether all nodes have the same messages. */
-export function serveConsistency(router: Router, ports: ResourcePorts): void {
-  serveResource(router, '/cluster/consistency', ports, {
-    get: {
-      scope: 'cluster:read',
-      async handle(request, response, context) {
-        parseInput(noQuerySchema, request.query, 'query');
-        const { consistency: report } = await run(consistency, {}, context);
-        response.json(report);
-      },
+export const consistencyEndpoints = [
+  endpoint({
+    method: 'get',
+    path: '/cluster/consistency',
+    id: 'getConsistency',
+    tag: 'cluster',
+    summary: 'Compare the replicas',
+    description: 'Checks now whether all nodes have the same messages.',
+    scope: 'cluster:read',
+    parameters: [ifNoneMatch],
+    responses: content('The verdict, with the state of every node and every pair of nodes.', {
+      name: 'Consistency',
+      of: consistencySchema,
+    }),
+    errors: [],
+    async handle({ caller }, { cluster }) {
+      // The schema leaves out the details of the report, which only the console shows.
+      return { body: consistencySchema.parse(await consistencyReport(cluster, caller)) };
     },
-  });
-}
+  }),
+];

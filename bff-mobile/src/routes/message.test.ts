@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
 import { verifyMessageProof } from '@grapevine/shared/verifier/verify-message.ts';
-import { messageSchema } from '../contract/responses.ts';
+import { messageSchema } from '../contract/message.ts';
 import { type MobileUnderTest, type Published, startMobile } from '../mobile.fixture.ts';
 
 let mobile: MobileUnderTest;

@@ -3,80 +3,96 @@ import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
 import { hashSchema } from '@grapevine/shared/contracts/node-api.ts';
 import { messageProofSchema } from '@grapevine/shared/contracts/proof.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { parseInput } from '@grapevine/shared/http/parse.ts';
-import type { Request, Response, Router } from 'express';
-import { z } from 'zod';
-import { requiredConsistency, tokenJoiner } from '../consistency-header.ts';
-import { noQuerySchema, writeQuerySchema } from '../contract/requests.ts';
-import { messageSchema } from '../contract/responses.ts';
-import { shareMessage } from '../gateway-cache-headers.ts';
-import type { Context } from '../resolvers.ts';
-import { type ResourcePorts, serveResource } from '../resource.ts';
-import { run, storedDocument } from '../stored-documents.ts';
+import type { BffRequest } from '@grapevine/shared/http/bff-server.ts';
+import { sharedMessage } from '../cache-headers.ts';
+import { earlierToken, lookupToken, requiredConsistency, tokenJoiner } from '../contract/consistency-header.ts';
+import { readErrors } from '../contract/errors.ts';
+import { messageETag, messageSchema, messageView } from '../contract/message.ts';
+import { ifNoneMatch, writeQuerySchema } from '../contract/requests.ts';
+import { content, endpoint, type Parameter } from '../endpoint.ts';
 
-const message = storedDocument('message', z.object({ message: messageSchema.optional() }));
-const proof = storedDocument('proof', z.object({ proof: messageProofSchema.optional() }));
+const idParameter: Parameter = {
+  name: 'id',
+  in: 'path',
+  schema: hashSchema,
+  description: 'The id of the message, which is the hash of its content.',
+};
 
-/** `GET|DELETE /messages/{id}`. */
-export function serveMessage(router: Router, ports: ResourcePorts): void {
-  serveResource(router, '/messages/:id', ports, {
-    get: {
-      scope: 'messages:read',
-      async handle(request, response, context) {
-        const wanted = wantedIn(request);
-        const { message: found } = await run(message, wanted, context);
-        if (found === undefined) throw noSuchMessage(wanted.id);
-        shareMessage(response);
-        response.set(consistencyHeader, tokenOf(found));
-        response.set('ETag', messageETag(found.id)).json(found);
-      },
+export const messageEndpoints = [
+  endpoint({
+    method: 'get',
+    path: '/messages/{id}',
+    id: 'getMessage',
+    tag: 'messages',
+    summary: 'Read one message',
+    description: 'The message with this id, from any node that has it.',
+    scope: 'messages:read',
+    parameters: [idParameter, lookupToken, ifNoneMatch],
+    responses: content('The message.', { name: 'Message', of: messageSchema }, 'Grapevine-Consistency'),
+    errors: [...readErrors, 'INVALID_CURSOR', 'NOT_FOUND', 'ERASED', 'NOT_YET'],
+    async handle({ request, caller }, { cluster }) {
+      const id = idOf(request);
+      const message = await cluster.message(caller, id, requiredConsistency(request));
+      if (message === undefined) throw noSuchMessage(id);
+      const headers = { ...sharedMessage, [consistencyHeader]: tokenOf(message), etag: messageETag(id) };
+      return { headers, body: messageView(message) };
     },
-    delete: { scope: 'messages:erase', handle: eraseMessage },
-  });
-}
-
-/** Erases the body of the message on all nodes. A repeated request has the same result. */
-async function eraseMessage(request: Request, response: Response, { client, caller }: Context): Promise<void> {
-  const concern = parseInput(writeQuerySchema, request.query, 'query');
-  const joined = tokenJoiner(request);
-  const { token } = await client.erase(caller, { ids: [idOf(request)], ...concern });
-  response.set(consistencyHeader, joined(token)).status(204).end();
-}
-
-/** `GET /messages/{id}/proof`: the proof that the message is in the signed log of the node that accepted it. */
-export function serveMessageProof(router: Router, ports: ResourcePorts): void {
-  serveResource(router, '/messages/:id/proof', ports, {
-    get: {
-      scope: 'messages:read',
-      async handle(request, response, context) {
-        const wanted = wantedIn(request);
-        const { proof: found } = await run(proof, wanted, context);
-        if (found === undefined) throw noSuchMessage(wanted.id);
-        response.set(consistencyHeader, tokenOf(found)).json(found);
+  }),
+  endpoint({
+    method: 'delete',
+    path: '/messages/{id}',
+    id: 'eraseMessage',
+    tag: 'messages',
+    summary: 'Erase a message',
+    description:
+      'Erases the body, headers and other texts of the message on all nodes, also on those that are away now. Its id, position and proof remain; reading it then returns 410. A repeated request has the same result.',
+    scope: 'messages:erase',
+    parameters: [idParameter, earlierToken],
+    query: writeQuerySchema,
+    responses: [
+      {
+        status: 204,
+        description: 'The request is on disk. Reads that send the token do not return the message any more.',
+        headers: ['Grapevine-Consistency'],
       },
+    ],
+    errors: ['DISK_FULL', 'DISK_FAILED', 'OUTCOME_UNKNOWN', 'INVALID_CURSOR', 'NOT_FOUND'],
+    async handle({ request, caller, query }, { cluster }) {
+      const joined = tokenJoiner(request);
+      const { token } = await cluster.erase(caller, { ids: [idOf(request)], ...query });
+      return { status: 204, headers: { [consistencyHeader]: joined(token) } };
     },
-  });
-}
-
-/** Returns the ETag of a message: its id, which is a hash of the content. */
-export function messageETag(id: string): string {
-  return `W/"${id}"`;
-}
+  }),
+  endpoint({
+    method: 'get',
+    path: '/messages/{id}/proof',
+    id: 'getProof',
+    tag: 'messages',
+    summary: 'Prove a message',
+    description:
+      'The proof that the message is in the signed log of the node that accepted it (RFC 6962). Clients can verify it themselves, without trust in the cluster.',
+    scope: 'messages:read',
+    parameters: [idParameter, lookupToken, ifNoneMatch],
+    responses: content('The proof.', { name: 'Proof', of: messageProofSchema }, 'Grapevine-Consistency'),
+    errors: [...readErrors, 'INVALID_CURSOR', 'NOT_FOUND', 'NOT_YET'],
+    async handle({ request, caller }, { cluster }) {
+      const id = idOf(request);
+      const proof = await cluster.proof(caller, id, requiredConsistency(request));
+      if (proof === undefined) throw noSuchMessage(id);
+      return { headers: { [consistencyHeader]: tokenOf(proof) }, body: { ...proof, entry: proof.entry ?? undefined } };
+    },
+  }),
+];
 
 /** Returns a token that covers the message and everything that its origin wrote before it. */
 function tokenOf({ origin, seq }: { readonly origin: string; readonly seq: number }): string {
   return encodeToken(new Map([[origin, seq + 1]]));
 }
 
-function wantedIn(request: Request): { readonly id: string; readonly consistency: string | undefined } {
-  parseInput(noQuerySchema, request.query, 'query');
-  return { id: idOf(request), consistency: requiredConsistency(request) };
-}
-
 /** Returns the id in the path. Throws `NOT_FOUND` for a malformed one, because no message can have it. */
-function idOf(request: Request): string {
-  const { id } = request.params;
-  if (typeof id === 'string' && hashSchema.safeParse(id).success) return id;
+function idOf({ params }: BffRequest): string {
+  const id = hashSchema.safeParse(params['id']);
+  if (id.success) return id.data;
   throw new GrapevineError('NOT_FOUND', 'There is no such message; expected an id with 64 hexadecimal digits.');
 }
 

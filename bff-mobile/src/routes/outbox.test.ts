@@ -3,8 +3,9 @@ import { after, before, test } from 'node:test';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { z } from 'zod';
-import { messagePageSchema, outboxSchema } from '../contract/responses.ts';
 import { type MobileUnderTest, post, startMobile, withScopes } from '../mobile.fixture.ts';
+import { outboxSchema } from './outbox.ts';
+import { messagePageSchema } from './topic-messages.ts';
 
 let mobile: MobileUnderTest;
 before(async () => {

@@ -1,49 +1,103 @@
+import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
+import type { ClusterClient } from '@grapevine/shared/cluster-client/cluster-client.ts';
+import { expected } from '@grapevine/shared/contracts/expected.ts';
 import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
+import { draftSchema, hashSchema, originSchema, tokenSchema } from '@grapevine/shared/contracts/node-api.ts';
 import { catalogue, type ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { parseInput } from '@grapevine/shared/http/parse.ts';
-import type { Router } from 'express';
 import { z } from 'zod';
-import { tokenJoiner } from '../consistency-header.ts';
-import { type OutboxItem, outboxBodySchema, outboxItemSchema, publishQuerySchema } from '../contract/requests.ts';
-import { outboxResultSchema, type outboxSchema } from '../contract/responses.ts';
-import type { Context } from '../resolvers.ts';
-import { type ResourcePorts, serveResource } from '../resource.ts';
-import { run, storedDocument } from '../stored-documents.ts';
+import { earlierToken, tokenJoiner } from '../contract/consistency-header.ts';
+import { publishErrors } from '../contract/errors.ts';
+import { publishQuerySchema } from '../contract/requests.ts';
+import { idMayChange, size } from '../contract/responses.ts';
+import { endpoint } from '../endpoint.ts';
 
-const publishedBatchSchema = z.object({
-  results: z.array(outboxResultSchema.options[0].omit({ idempotencyKey: true })),
-  token: z.string(),
+/** Messages in one outbox: few enough for one commit, and for a phone to send all of them again. */
+const maxOutboxItems = 100;
+
+/** The body of an outbox. Each item is validated separately, so that an invalid one does not affect the others. */
+const outboxBodySchema = z.strictObject({
+  items: z.custom<readonly unknown[]>(
+    (value) => Array.isArray(value) && value.length >= 1 && value.length <= maxOutboxItems,
+    expected(`1 to ${maxOutboxItems} items`),
+  ),
 });
-const outbox = storedDocument('outbox', z.object({ publishAll: publishedBatchSchema }));
+const outboxItemSchema = draftSchema.required({ idempotencyKey: true });
 
-type WriteConcern = z.output<typeof publishQuerySchema>;
+/** Result of one item of an outbox: the stored message, or the error. */
+const outboxResultSchema = z.union([
+  z.object({
+    idempotencyKey: z.string(),
+    id: hashSchema,
+    origin: originSchema,
+    seq: size,
+    heldBy: z.int().min(1),
+    /** True if an earlier request had already stored the message. */
+    duplicate: z.boolean(),
+    idMayChange,
+  }),
+  z.object({
+    /** Absent if the item has no valid key. */
+    idempotencyKey: z.string().optional(),
+    error: z.object({
+      code: z.string(),
+      title: z.string(),
+      detail: z.string(),
+      /** Whether a retry can succeed. If not, the item must be changed or dropped. */
+      retryable: z.boolean(),
+    }),
+  }),
+]);
+
+/** One result for each item, in the same order. */
+export const outboxSchema = z.object({
+  results: z.array(outboxResultSchema),
+  /** Covers all accepted messages; absent if there are none. */
+  token: tokenSchema.optional(),
+});
+
 type Result = z.output<typeof outboxResultSchema>;
 
 /** A valid item of the request, or the result for an invalid one. */
-type Slot = { readonly item: OutboxItem } | { readonly rejected: Result };
+type Slot = { readonly item: z.output<typeof outboxItemSchema> } | { readonly rejected: Result };
 
-/**
- * `POST /outbox?acks=&timeoutMs=&requireAcks=` `{"items": [{topic, body, idempotencyKey, …}]}`: messages that were written offline, oldest first. Each invalid
- * item gets its own error. The others are accepted together and in order, so that the messages of one device keep their order. The
- * request can be retried: messages that are already stored get the same result.
- */
-export function serveOutbox(router: Router, ports: ResourcePorts): void {
-  serveResource(router, '/outbox', ports, {
-    post: {
-      scope: 'messages:write',
-      async handle(request, response, context) {
-        const concern = parseInput(publishQuerySchema, request.query, 'query');
-        const joined = tokenJoiner(request);
-        const { items } = parseInput(outboxBodySchema, await ports.readJson(request, response), 'request');
-        const { results, token: written } = await deliver(items.map(slotOf), concern, context);
-        const token = written === undefined ? undefined : joined(written);
-        if (token !== undefined) response.set(consistencyHeader, token);
-        response.json({ results, token } satisfies z.output<typeof outboxSchema>);
-      },
+export const outboxEndpoints = [
+  endpoint({
+    method: 'post',
+    path: '/outbox',
+    id: 'sendOutbox',
+    tag: 'offline',
+    summary: 'Send messages written offline',
+    description: `Up to ${maxOutboxItems} messages, oldest first. The response has one result per item, in the same order. Valid items are accepted together and in order. If the response is lost or the whole request fails with a retryable error, the items may be stored: send the same request again. After 413, send fewer items at once.`,
+    scope: 'messages:write',
+    parameters: [earlierToken],
+    query: publishQuerySchema,
+    body: {
+      name: 'Outbox',
+      of: outboxBodySchema,
+      documented: z.strictObject({ items: z.array(outboxItemSchema).min(1).max(maxOutboxItems) }),
+      example: { items: [{ topic: 'orders/eu', body: '2 more', idempotencyKey: 'order-17' }] },
     },
-  });
-}
+    responses: [
+      {
+        status: 200,
+        description: 'One result for each item. The token and the header are absent if no item was accepted.',
+        schema: { name: 'OutboxResults', of: outboxSchema },
+        headers: ['Grapevine-Consistency'],
+        optional: ['Grapevine-Consistency'],
+      },
+    ],
+    errors: [...publishErrors, 'INVALID_CURSOR', 'TOO_FEW_COPIES'],
+    async handle({ request, caller, query, body }, { cluster }) {
+      const joined = tokenJoiner(request);
+      const { results, token: written } = await deliver(cluster, caller, body.items.map(slotOf), query);
+      if (written === undefined) return { body: { results } };
+      const token = joined(written);
+      return { headers: { [consistencyHeader]: token }, body: { results, token } };
+    },
+  }),
+];
 
 function slotOf(input: unknown, index: number): Slot {
   try {
@@ -64,9 +118,10 @@ function codeOf(issues: readonly z.core.$ZodIssue[]): ErrorCode {
  * request.
  */
 async function deliver(
+  cluster: ClusterClient,
+  caller: Caller,
   slots: readonly Slot[],
-  concern: WriteConcern,
-  context: Context,
+  concern: z.output<typeof publishQuerySchema>,
 ): Promise<z.output<typeof outboxSchema>> {
   const results = slots.map((slot) => ('rejected' in slot ? slot.rejected : undefined));
   let open = slots.flatMap((slot, place) => ('item' in slot ? [{ ...slot, place }] : []));
@@ -74,12 +129,14 @@ async function deliver(
   while (open.length > 0) {
     try {
       const messages = open.map(({ item }) => item);
-      const { publishAll } = await run(outbox, { messages, ...concern }, context);
+      const outcome = await cluster.publish(caller, { messages, ...concern });
       for (const [i, { item, place }] of open.entries()) {
-        const published = publishAll.results[i];
-        if (published !== undefined) results[place] = { idempotencyKey: item.idempotencyKey, ...published };
+        const published = outcome.results[i];
+        if (published === undefined) continue;
+        const { id, origin, seq, heldBy, duplicate, idMayChange } = published;
+        results[place] = { idempotencyKey: item.idempotencyKey, id, origin, seq, heldBy, duplicate, idMayChange };
       }
-      token = publishAll.token;
+      token = outcome.token;
       open = [];
     } catch (error) {
       const rejected = open[rejectedIndexOf(error) ?? -1];
@@ -88,7 +145,7 @@ async function deliver(
       open = open.filter((slot) => slot !== rejected);
     }
   }
-  return { results: results.filter((result) => result !== undefined), ...(token === undefined ? {} : { token }) };
+  return { results: results.filter((result) => result !== undefined), token };
 }
 
 /** Returns the index of the message because of which a node rejected a batch; undefined for other errors. */
@@ -102,7 +159,7 @@ function errorResult(idempotencyKey: string | undefined, error: unknown): Result
   if (!(error instanceof GrapevineError)) throw error;
   const { title, retryable } = catalogue[error.code];
   const details = { code: error.code, title, detail: error.message, retryable };
-  return { ...(idempotencyKey === undefined ? {} : { idempotencyKey }), error: details };
+  return { idempotencyKey, error: details };
 }
 
 /** Returns the key of an invalid item, if it has one, so that the client can recognize the item. */

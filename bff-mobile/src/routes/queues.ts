@@ -1,109 +1,222 @@
+import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
+import type { ClusterClient } from '@grapevine/shared/cluster-client/cluster-client.ts';
+import { hashSchema } from '@grapevine/shared/contracts/node-api.ts';
 import {
-  type GroupReport,
-  type GroupSettings,
   type GroupSummary,
   groupNameSchema,
+  groupSettingsSchema,
   type WaitingMessage,
 } from '@grapevine/shared/contracts/queue-api.ts';
-import { topicOfSegment } from '@grapevine/shared/contracts/topic-name.ts';
+import { topicOfSegment, topicSegmentSchema } from '@grapevine/shared/contracts/topic-name.ts';
+import type { ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
+import type { BffRequest } from '@grapevine/shared/http/bff-server.ts';
 import { parseInput } from '@grapevine/shared/http/parse.ts';
-import type { Request, Router } from 'express';
-import type { z } from 'zod';
-import {
-  groupChangesSchema,
-  noQuerySchema,
-  queueQuerySchema,
-  queuesQuerySchema,
-  replayBodySchema,
-} from '../contract/requests.ts';
-import type { groupListSchema, groupReportSchema, groupSchema, unsettledMessageSchema } from '../contract/responses.ts';
-import { linkNext } from '../link-next.ts';
-import type { Context } from '../resolvers.ts';
-import { type ResourcePorts, serveResource } from '../resource.ts';
+import { z } from 'zod';
+import { bodyErrors } from '../contract/errors.ts';
+import { cursorSchema, ifNoneMatch, limitSchema, namesQuerySchema } from '../contract/requests.ts';
+import { next, size } from '../contract/responses.ts';
+import { content, endpoint, type Parameter } from '../endpoint.ts';
+import { nextLink, type Reply } from '../reply.ts';
 
-/** Nodes check the permissions for the group and its topics. */
-const scope = 'queues:work';
+export const queueErrors: readonly ErrorCode[] = ['NO_QUORUM'];
+/** Errors of requests about one group. */
+const groupErrors: readonly ErrorCode[] = [...queueErrors, 'INVALID_TOPIC', 'NO_GROUP'];
 
-/** `GET /queues`: the groups that the caller may use, in byte order of their names. */
-export function serveQueues(router: Router, ports: ResourcePorts): void {
-  serveResource(router, '/queues', ports, {
-    get: {
-      scope,
-      async handle(request, response, { client, caller }) {
-        const part = parseInput(queuesQuerySchema, request.query, 'query');
-        const { groups, next } = await client.queues.list(caller, part);
-        linkNext(request, response, 'after', next);
-        response.json({ items: groups.map(groupView), next } satisfies z.output<typeof groupListSchema>);
-      },
+export const groupParameter: Parameter = {
+  name: 'group',
+  in: 'path',
+  schema: topicSegmentSchema,
+  description:
+    'The name of the group, written like a topic. A group that is not defined reads the topic with its own name.',
+};
+
+export const queueQuerySchema = z.strictObject({
+  limit: limitSchema,
+  after: cursorSchema.optional().describe('`next` of the previous page.'),
+});
+
+const momentSchema = z.iso.datetime({ offset: true });
+
+/** Settings of a group. Those that are left out stay as they are. */
+const groupChangesSchema = z.strictObject({
+  topics: groupSettingsSchema.shape.topics.describe('Default: the topic with the name of the group.'),
+  ordered: z
+    .boolean()
+    .optional()
+    .describe('Whether messages with the same key are delivered in order, one at a time. Default: false.'),
+  maxAttempts: groupSettingsSchema.shape.maxAttempts.describe(
+    'After this many failed attempts, a message becomes a dead letter. Default: 5.',
+  ),
+  maxInFlight: groupSettingsSchema.shape.maxInFlight.describe(
+    'Messages that workers can have at the same time. Default: 1,000.',
+  ),
+  paused: z.boolean().optional().describe('Whether messages wait until the group continues. Default: false.'),
+  skipBefore: momentSchema
+    .optional()
+    .describe('A new group skips messages that were published before this time. Other groups ignore it.'),
+});
+
+const replayBodySchema = z.strictObject({
+  from: momentSchema.describe('Messages that were published since this time are delivered once more.'),
+});
+
+/** The state of a group of workers. */
+const groupSchema = z.object({
+  name: z.string(),
+  topics: z.array(z.string()),
+  ordered: z.boolean(),
+  maxAttempts: size,
+  maxInFlight: size,
+  paused: z.boolean(),
+  owner: z.string().nullable().describe('The node that delivers the messages; null if none does at present.'),
+  depth: size.describe('Messages that are not settled, whatever they wait for.'),
+  oldestAt: z.iso.datetime().nullable().describe('When the oldest of them was published.'),
+  inFlight: size
+    .nullable()
+    .describe('Messages that workers have. Null in lists if another node than the one that responded knows it.'),
+  retrying: size.describe('Messages that failed and will be tried again.'),
+  deadLetters: size.describe('Messages that failed for good and were not repeated since.'),
+});
+const groupListSchema = z.object({ items: z.array(groupSchema), next });
+
+const unsettledMessageSchema = z.object({
+  id: hashSchema,
+  topic: z.string(),
+  key: z.string().optional(),
+  publishedAt: z.iso.datetime(),
+  attempts: size.describe('Failed attempts so far.'),
+  why: z
+    .string()
+    .describe(
+      'Why it is not delivered now: `no-worker`, `in-flight`, `recording`, `retry`, `scheduled`, `key` (an earlier message with its key is not settled), `previous-owner` (a worker may still have a message with its key), `damaged` (it waits for its own repair), `repair` (an earlier message is damaged and may have its key), `in-flight-limit`, `paused` or `backlog`. Later releases can add reasons.',
+    ),
+  until: z.iso.datetime().optional().describe('When that ends at the latest, if it is known.'),
+  reason: z.string().optional().describe('Why the last attempt failed.'),
+  behind: hashSchema.optional().describe('Id of the earlier message with the same key.'),
+});
+const groupReportSchema = groupSchema.extend({
+  unsettled: z.array(unsettledMessageSchema).describe('Messages that are not settled, in topic order.'),
+  next,
+});
+
+export const queueEndpoints = [
+  endpoint({
+    method: 'get',
+    path: '/queues',
+    id: 'listGroups',
+    tag: 'queues',
+    summary: 'List groups',
+    description:
+      'The groups that the caller may use, in byte order of their names. A group exists as soon as it is defined or has processed a job.',
+    scope: 'queues:work',
+    parameters: [ifNoneMatch],
+    query: namesQuerySchema,
+    responses: content('A page of groups.', { name: 'GroupList', of: groupListSchema }, 'Link'),
+    errors: queueErrors,
+    async handle({ request, caller, query }, { cluster }) {
+      const { groups, next } = await cluster.queues.list(caller, query);
+      return { headers: nextLink(request, 'after', next), body: { items: groups.map(groupView), next } };
     },
-  });
+  }),
+  endpoint({
+    method: 'get',
+    path: '/queues/{group}',
+    id: 'inspectGroup',
+    tag: 'queues',
+    summary: 'Inspect a group',
+    description:
+      'The state of a group, and why each of its messages waits. Pass `next` as `after` to get the next page of messages.',
+    scope: 'queues:work',
+    parameters: [groupParameter, ifNoneMatch],
+    query: queueQuerySchema,
+    responses: content(
+      'The state of the group, and a page of its unsettled messages.',
+      { name: 'GroupReport', of: groupReportSchema },
+      'Link',
+    ),
+    errors: [...groupErrors, 'INVALID_CURSOR'],
+    async handle({ request, caller, query }, { cluster }) {
+      const report = await cluster.queues.inspect(caller, groupOf(request), query);
+      const body = { ...groupView(report), unsettled: report.unsettled.map(unsettledView), next: report.next };
+      return { headers: nextLink(request, 'after', report.next), body };
+    },
+  }),
+  endpoint({
+    method: 'patch',
+    path: '/queues/{group}',
+    id: 'defineGroup',
+    tag: 'queues',
+    summary: 'Define, pause or resume a group',
+    description:
+      'Changes settings of a group; those that are left out stay as they are. Topics and order cannot change once the group has delivered messages. While a group is paused, its messages wait, and workers can still settle those that they have.',
+    scope: 'queues:work',
+    parameters: [groupParameter],
+    body: { name: 'GroupChanges', of: groupChangesSchema, example: { maxAttempts: 10, paused: false } },
+    responses: [
+      {
+        status: 200,
+        description: 'The state of the group with its new settings.',
+        schema: { name: 'Group', of: groupSchema },
+        headers: [],
+      },
+    ],
+    errors: [...queueErrors, ...bodyErrors, 'INVALID_TOPIC', 'GROUP_IN_USE'],
+    async handle({ request, caller, body: { ordered, paused, skipBefore, ...settings } }, { cluster }) {
+      const group = groupOf(request);
+      const skipBeforeMs = skipBefore === undefined ? undefined : Date.parse(skipBefore);
+      await cluster.queues.define(caller, group, { ...settings, isOrdered: ordered, isPaused: paused, skipBeforeMs });
+      return stateOf(cluster, caller, group);
+    },
+  }),
+  endpoint({
+    method: 'delete',
+    path: '/queues/{group}',
+    id: 'removeGroup',
+    tag: 'queues',
+    summary: 'Remove a group',
+    description:
+      'Its messages are not delivered any more, and retention can erase them. Its workers get `NO_GROUP` until it is defined again; it then starts as a new group. A repeated request has the same result.',
+    scope: 'queues:work',
+    parameters: [groupParameter],
+    responses: [{ status: 204, description: 'The group is removed.', headers: [] }],
+    errors: groupErrors,
+    async handle({ request, caller }, { cluster }) {
+      await cluster.queues.remove(caller, groupOf(request));
+      return { status: 204 };
+    },
+  }),
+  endpoint({
+    method: 'post',
+    path: '/queues/{group}/replay',
+    id: 'replayGroup',
+    tag: 'queues',
+    summary: 'Repeat messages',
+    description: 'Delivers every message once more that was published since a time, as if it had never been delivered.',
+    scope: 'queues:work',
+    parameters: [groupParameter],
+    body: { name: 'Replay', of: replayBodySchema, example: { from: '2026-01-31T12:00:00Z' } },
+    responses: [
+      { status: 200, description: 'The state of the group.', schema: { name: 'Group', of: groupSchema }, headers: [] },
+    ],
+    errors: [...groupErrors, ...bodyErrors],
+    async handle({ request, caller, body }, { cluster }) {
+      const group = groupOf(request);
+      await cluster.queues.replay(caller, group, { fromMs: Date.parse(body.from) });
+      return stateOf(cluster, caller, group);
+    },
+  }),
+];
+
+export function groupOf({ params }: BffRequest): string {
+  return parseInput(groupNameSchema, topicOfSegment(String(params['group'])), 'group');
 }
 
-/** `GET|PATCH|DELETE /queues/{group}`: its state, with the messages that wait; its settings; its end. */
-export function serveQueue(router: Router, ports: ResourcePorts): void {
-  serveResource(router, '/queues/:group', ports, {
-    get: {
-      scope,
-      async handle(request, response, { client, caller }) {
-        const part = parseInput(queueQuerySchema, request.query, 'query');
-        const report = await client.queues.inspect(caller, groupOf(request), part);
-        linkNext(request, response, 'after', report.next);
-        response.json(reportView(report));
-      },
-    },
-    patch: {
-      scope,
-      async handle(request, response, context) {
-        const group = groupOf(request);
-        parseInput(noQuerySchema, request.query, 'query');
-        const changes = parseInput(groupChangesSchema, await ports.readJson(request, response), 'request');
-        await context.client.queues.define(context.caller, group, settingsOf(changes));
-        response.json(await stateOf(context, group));
-      },
-    },
-    delete: {
-      scope,
-      async handle(request, response, { client, caller }) {
-        parseInput(noQuerySchema, request.query, 'query');
-        await client.queues.remove(caller, groupOf(request));
-        response.status(204).end();
-      },
-    },
-  });
-}
-
-/** `POST /queues/{group}/replay`: delivers messages once more. */
-export function serveReplay(router: Router, ports: ResourcePorts): void {
-  serveResource(router, '/queues/:group/replay', ports, {
-    post: {
-      scope,
-      async handle(request, response, context) {
-        const group = groupOf(request);
-        parseInput(noQuerySchema, request.query, 'query');
-        const { from } = parseInput(replayBodySchema, await ports.readJson(request, response), 'request');
-        await context.client.queues.replay(context.caller, group, { fromMs: Date.parse(from) });
-        response.json(await stateOf(context, group));
-      },
-    },
-  });
-}
-
-export function groupOf({ params: { group } }: Request): string {
-  return parseInput(groupNameSchema, topicOfSegment(typeof group === 'string' ? group : ''), 'group');
-}
-
-function settingsOf(changes: z.output<typeof groupChangesSchema>): GroupSettings {
-  const { ordered: isOrdered, paused: isPaused, skipBefore, ...others } = changes;
-  return {
-    ...others,
-    isOrdered,
-    isPaused,
-    skipBeforeMs: skipBefore === undefined ? undefined : Date.parse(skipBefore),
-  };
-}
-
-async function stateOf({ client, caller }: Context, group: string): Promise<z.output<typeof groupSchema>> {
-  return groupView(await client.queues.inspect(caller, group, { limit: 1 }));
+async function stateOf(
+  cluster: ClusterClient,
+  caller: Caller,
+  group: string,
+): Promise<Reply<z.output<typeof groupSchema>>> {
+  return { body: groupView(await cluster.queues.inspect(caller, group, { limit: 1 })) };
 }
 
 function groupView(summary: GroupSummary): z.output<typeof groupSchema> {
@@ -114,12 +227,7 @@ function groupView(summary: GroupSummary): z.output<typeof groupSchema> {
   return { name, topics, ordered, maxAttempts, maxInFlight, paused, ...figures };
 }
 
-function reportView(report: GroupReport): z.output<typeof groupReportSchema> {
-  return { ...groupView(report), unsettled: report.unsettled.map(messageView), next: report.next };
-}
-
-function messageView(message: WaitingMessage): z.output<typeof unsettledMessageSchema> {
-  const { key, publishedMs, atMs, ...others } = message;
+function unsettledView({ key, publishedMs, atMs, ...others }: WaitingMessage): z.output<typeof unsettledMessageSchema> {
   return {
     ...others,
     key: key ?? undefined,

@@ -1,108 +1,176 @@
 import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
 import { jsonSchemaSchema, type SchemaInfo } from '@grapevine/shared/contracts/message-schema.ts';
+import { draftSchema, tokenSchema } from '@grapevine/shared/contracts/node-api.ts';
 import { nameInSegment } from '@grapevine/shared/contracts/topic-name.ts';
-import { topicPatternSchema } from '@grapevine/shared/contracts/topic-pattern.ts';
+import { patternSegmentSchema, topicPatternSchema } from '@grapevine/shared/contracts/topic-pattern.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import type { BffRequest } from '@grapevine/shared/http/bff-server.ts';
 import { parseInput } from '@grapevine/shared/http/parse.ts';
 import { hlcHexMs } from '@grapevine/shared/log/hlc.ts';
-import type { Request, Response, Router } from 'express';
-import type { z } from 'zod';
-import { requiredConsistency, tokenJoiner } from '../consistency-header.ts';
-import { checkBodySchema, noQuerySchema, setSchemaQuerySchema, writeQuerySchema } from '../contract/requests.ts';
-import type { changedSchemaSchema, schemaInfoSchema } from '../contract/responses.ts';
-import type { JsonReader } from '../read-json.ts';
-import type { Context } from '../resolvers.ts';
-import { type ResourcePorts, serveResource } from '../resource.ts';
+import { z } from 'zod';
+import { earlierToken, requiredConsistency, tokenJoiner, tokenParameter } from '../contract/consistency-header.ts';
+import { bodyErrors, publishErrors } from '../contract/errors.ts';
+import { flagSchema, ifNoneMatch, writeQuerySchema } from '../contract/requests.ts';
+import { content, endpoint, type Parameter } from '../endpoint.ts';
 
-/** Who may read or write a topic may read its schema. */
-const reading = { scope: ['messages:read', 'messages:write'] } as const;
-/** Header with the version of a schema, whose response is the schema itself. */
-const versionHeader = 'Grapevine-Schema-Version';
+const patternParameter: Parameter = {
+  name: 'pattern',
+  in: 'path',
+  schema: patternSegmentSchema,
+  description: 'A topic name, or a prefix followed by *, as one path segment: write a slash in it as %2F.',
+};
 
-/** `GET /schemas`: the schemas that cover a topic which the caller may read or write. */
-export function serveSchemas(router: Router, ports: ResourcePorts): void {
-  serveResource(router, '/schemas', ports, {
-    get: {
-      ...reading,
-      async handle(request, response, { client, caller }) {
-        parseInput(noQuerySchema, request.query, 'query');
-        const items = await client.schemas(caller, requiredConsistency(request));
-        response.json({ items: items.map(infoOf) });
+const setSchemaQuerySchema = writeQuerySchema.extend({
+  force: flagSchema
+    .optional()
+    .describe('`true` also accepts a schema that may reject messages which the current one accepts.'),
+});
+/** The body of a message to check. */
+const checkBodySchema = z.strictObject({ body: draftSchema.shape.body });
+
+const schemaInfoSchema = z.object({
+  pattern: z.string(),
+  version: z.int().min(1),
+  /** The principal who set this version. */
+  author: z.string(),
+  at: z.iso.datetime(),
+});
+const schemaListSchema = z.object({ items: z.array(schemaInfoSchema) });
+
+const changedSchemaSchema = z.object({
+  pattern: z.string(),
+  version: z.int().min(1),
+  /** Nodes that have the change on disk. */
+  heldBy: z.int().min(1),
+  token: tokenSchema,
+  warnings: z.array(z.string()).describe('Keywords and formats that check nothing because they are unknown.'),
+});
+
+export const schemaEndpoints = [
+  endpoint({
+    method: 'get',
+    path: '/schemas',
+    id: 'listSchemas',
+    tag: 'schemas',
+    summary: 'List schemas',
+    description: 'The schemas that cover a topic which the caller may read or write, in byte order of their patterns.',
+    scope: ['messages:read', 'messages:write'],
+    parameters: [tokenParameter, ifNoneMatch],
+    responses: content('The patterns that have a schema.', { name: 'SchemaList', of: schemaListSchema }),
+    errors: ['INVALID_CURSOR', 'NOT_YET'],
+    async handle({ request, caller }, { cluster }) {
+      const items = await cluster.schemas(caller, requiredConsistency(request));
+      return { body: { items: items.map(infoOf) } };
+    },
+  }),
+  endpoint({
+    method: 'put',
+    path: '/schemas/{pattern}',
+    id: 'setSchema',
+    tag: 'schemas',
+    summary: 'Set a schema',
+    description:
+      'Messages to topics that the pattern selects must then match this JSON Schema. If several patterns select a topic, only the most specific one applies. A schema that could reject messages which the current one accepts is refused, unless `force` is set.',
+    scope: 'cluster:admin',
+    parameters: [patternParameter, earlierToken],
+    query: setSchemaQuerySchema,
+    body: {
+      name: 'JsonSchema',
+      of: jsonSchemaSchema,
+      example: { type: 'object', required: ['crates'] },
+      label: 'schema',
+    },
+    responses: [
+      {
+        status: 200,
+        description: 'The schema is on disk. Nodes apply it as soon as they have received it.',
+        schema: { name: 'ChangedSchema', of: changedSchemaSchema },
+        headers: ['Grapevine-Consistency'],
       },
+    ],
+    errors: [...publishErrors, 'INVALID_CURSOR', 'NOT_YET', 'SCHEMA_INVALID', 'SCHEMA_INCOMPATIBLE'],
+    async handle({ request, caller, query, body: schema }, { cluster }) {
+      const pattern = patternOf(request);
+      const joined = tokenJoiner(request);
+      const changed = await cluster.setSchema(caller, { pattern, schema, ...query }, requiredConsistency(request));
+      const { version, heldBy, warnings } = changed;
+      const token = joined(changed.token);
+      return { headers: { [consistencyHeader]: token }, body: { pattern, version, heldBy, token, warnings } };
     },
-  });
-}
-
-/** `GET|PUT|DELETE /schemas/{pattern}`. The bodies are JSON Schemas, so a file can be sent and fetched as it is. */
-export function serveSchema(router: Router, ports: ResourcePorts): void {
-  serveResource(router, '/schemas/:pattern', ports, {
-    get: { ...reading, handle: sendSchema },
-    put: {
-      scope: 'cluster:admin',
-      handle: (request, response, context) => putSchema(request, response, context, ports.readJson),
+  }),
+  endpoint({
+    method: 'get',
+    path: '/schemas/{pattern}',
+    id: 'getSchema',
+    tag: 'schemas',
+    summary: 'Read a schema',
+    description: 'The JSON Schema for a pattern, or the one that applies to a topic.',
+    scope: ['messages:read', 'messages:write'],
+    parameters: [patternParameter, tokenParameter, ifNoneMatch],
+    responses: content(
+      'The schema.',
+      { name: 'JsonSchema', of: jsonSchemaSchema },
+      'Content-Location',
+      'Grapevine-Schema-Version',
+    ),
+    errors: ['INVALID_CURSOR', 'NOT_FOUND', 'NOT_YET'],
+    async handle({ request, caller }, { cluster }) {
+      const pattern = patternOf(request);
+      const found = await cluster.schema(caller, pattern, requiredConsistency(request));
+      if (found === undefined) throw new GrapevineError('NOT_FOUND', `No schema applies to ${pattern}.`);
+      const headers = {
+        'grapevine-schema-version': String(found.version),
+        'content-location': `${request.baseUrl}/schemas/${encodeURIComponent(found.pattern)}`,
+      };
+      return { headers, body: found.schema };
     },
-    delete: { scope: 'cluster:admin', handle: deleteSchema },
-  });
-}
-
-/** `POST /schemas/{pattern}/check`: whether a message would be accepted. */
-export function serveSchemaCheck(router: Router, ports: ResourcePorts): void {
-  serveResource(router, '/schemas/:pattern/check', ports, {
-    post: {
-      ...reading,
-      async handle(request, response, { client, caller }) {
-        const pattern = patternOf(request);
-        parseInput(noQuerySchema, request.query, 'query');
-        const { body } = parseInput(checkBodySchema, await ports.readJson(request, response), 'request');
-        response.json(infoOf(await client.checkBody(caller, pattern, body)));
+  }),
+  endpoint({
+    method: 'post',
+    path: '/schemas/{pattern}/check',
+    id: 'checkMessage',
+    tag: 'schemas',
+    summary: 'Check a message',
+    description: 'Whether a message with this body would be accepted. Nothing is published.',
+    scope: ['messages:read', 'messages:write'],
+    parameters: [patternParameter],
+    body: { name: 'MessageToCheck', of: checkBodySchema, example: { body: '{"crates":4}' } },
+    responses: [
+      {
+        status: 200,
+        description: 'The body matches this schema.',
+        schema: { name: 'SchemaInfo', of: schemaInfoSchema },
+        headers: [],
       },
+    ],
+    errors: [...bodyErrors, 'NOT_FOUND', 'SCHEMA_MISMATCH'],
+    async handle({ request, caller, body: { body } }, { cluster }) {
+      return { body: infoOf(await cluster.checkBody(caller, patternOf(request), body)) };
     },
-  });
-}
+  }),
+  endpoint({
+    method: 'delete',
+    path: '/schemas/{pattern}',
+    id: 'removeSchema',
+    tag: 'schemas',
+    summary: 'Remove a schema',
+    description: 'Removes the schema for exactly this pattern. A repeated request has the same result.',
+    scope: 'cluster:admin',
+    parameters: [patternParameter, earlierToken],
+    query: writeQuerySchema,
+    responses: [{ status: 204, description: 'The change is on disk.', headers: ['Grapevine-Consistency'] }],
+    errors: ['DISK_FULL', 'DISK_FAILED', 'OUTCOME_UNKNOWN', 'INVALID_CURSOR', 'NOT_FOUND', 'NOT_YET'],
+    async handle({ request, caller, query }, { cluster }) {
+      const pattern = patternOf(request);
+      const joined = tokenJoiner(request);
+      const { token } = await cluster.setSchema(caller, { pattern, ...query }, requiredConsistency(request));
+      return { status: 204, headers: { [consistencyHeader]: joined(token) } };
+    },
+  }),
+];
 
-async function sendSchema(request: Request, response: Response, { client, caller }: Context): Promise<void> {
-  const pattern = patternOf(request);
-  parseInput(noQuerySchema, request.query, 'query');
-  const found = await client.schema(caller, pattern, requiredConsistency(request));
-  if (found === undefined) throw new GrapevineError('NOT_FOUND', `No schema applies to ${pattern}.`);
-  response.set(versionHeader, String(found.version));
-  // For a topic, the schema usually belongs to a longer list of topics.
-  response.set('Content-Location', `${request.baseUrl}/schemas/${encodeURIComponent(found.pattern)}`);
-  response.json(found.schema);
-}
-
-async function putSchema(
-  request: Request,
-  response: Response,
-  { client, caller }: Context,
-  readJson: JsonReader,
-): Promise<void> {
-  const pattern = patternOf(request);
-  const query = parseInput(setSchemaQuerySchema, request.query, 'query');
-  const joined = tokenJoiner(request);
-  const schema = parseInput(jsonSchemaSchema, await readJson(request, response), 'schema');
-  const { version, heldBy, token, warnings } = await client.setSchema(
-    caller,
-    { pattern, schema, ...query },
-    requiredConsistency(request),
-  );
-  const changed = { pattern, version, heldBy, token: joined(token), warnings } satisfies z.output<
-    typeof changedSchemaSchema
-  >;
-  response.set(consistencyHeader, changed.token).json(changed);
-}
-
-async function deleteSchema(request: Request, response: Response, { client, caller }: Context): Promise<void> {
-  const pattern = patternOf(request);
-  const concern = parseInput(writeQuerySchema, request.query, 'query');
-  const joined = tokenJoiner(request);
-  const { token } = await client.setSchema(caller, { pattern, ...concern }, requiredConsistency(request));
-  response.set(consistencyHeader, joined(token)).status(204).end();
-}
-
-function patternOf(request: Request): string {
-  const { pattern } = request.params;
-  return parseInput(topicPatternSchema, nameInSegment(typeof pattern === 'string' ? pattern : ''), 'pattern');
+function patternOf({ params }: BffRequest): string {
+  return parseInput(topicPatternSchema, nameInSegment(String(params['pattern'])), 'pattern');
 }
 
 function infoOf({ pattern, version, author, hlc }: SchemaInfo): z.output<typeof schemaInfoSchema> {

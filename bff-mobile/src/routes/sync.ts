@@ -1,42 +1,86 @@
+import { expected } from '@grapevine/shared/contracts/expected.ts';
 import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
-import { parseInput } from '@grapevine/shared/http/parse.ts';
-import type { Router } from 'express';
+import { hashSchema, tokenSchema } from '@grapevine/shared/contracts/node-api.ts';
+import { topicNameSchema } from '@grapevine/shared/contracts/topic-name.ts';
+import { wholeNumber } from '@grapevine/shared/contracts/whole-number.ts';
 import { z } from 'zod';
-import { requiredConsistency } from '../consistency-header.ts';
-import { syncQuerySchema } from '../contract/requests.ts';
-import { syncSchema } from '../contract/responses.ts';
+import { clientTokenSchema, requiredConsistency, tokenParameter } from '../contract/consistency-header.ts';
+import { readErrors } from '../contract/errors.ts';
+import { messageSchema, messageView } from '../contract/message.ts';
+import { ifNoneMatch, limitSchema } from '../contract/requests.ts';
+import { content, endpoint } from '../endpoint.ts';
 import { pollDelta } from '../long-poll.ts';
-import { type ResourcePorts, serveResource } from '../resource.ts';
-import { run, storedDocument } from '../stored-documents.ts';
 
-const sync = storedDocument('sync', z.object({ sync: syncSchema }));
+/** Longest list of topics in one sync, in characters. Encoded in a node's URL it can be three times as long, within the same 16 KiB. */
+const maxTopicsLength = 2_000;
+/** Longest `wait` of a sync in seconds. Proxies, including the gateway, abort requests without a response after 30 s. */
+const maxWaitSeconds = 25;
 
-/**
- * `GET /sync?since=&topics=a,b&limit=&wait=`: messages that the client has not received yet, from any node. The client sends the last `token` as
- * `since`; without it, the oldest messages come first. If `more` is true, further messages are available immediately. With `wait`, an empty
- * response is delayed until there are new messages, at most for this many seconds. `newestPerKey=true` leaves out messages that are not the
- * newest of their key.
- */
-export function serveSync(router: Router, ports: ResourcePorts): void {
-  serveResource(router, '/sync', ports, {
-    get: {
-      scope: 'messages:read',
-      async handle(request, response, context) {
-        const { wait, since, newestPerKey, ...query } = parseInput(syncQuerySchema, request.query, 'query');
-        const required = requiredConsistency(request);
-        const read = async (from: string | undefined, consistency: string | undefined) =>
-          (await run(sync, { ...query, newestPerKey: newestPerKey === 'true', since: from, consistency }, context))
-            .sync;
-        const delta =
-          wait === 0
-            ? await read(since, required)
-            : await pollDelta(
-                ports,
-                { since, required, topics: query.topics ?? [], waitMs: wait * 1_000, signal: context.caller.signal },
-                read,
-              );
-        response.set(consistencyHeader, delta.token).json(delta);
-      },
+const syncQuerySchema = z.strictObject({
+  since: clientTokenSchema.optional().describe('The token of the last sync. Default: start with the oldest messages.'),
+  topics: z
+    .string()
+    .max(maxTopicsLength)
+    .transform((list) => list.split(','))
+    .pipe(z.array(topicNameSchema))
+    .optional()
+    .describe('Topic names, separated by commas. Default: all topics.'),
+  newestPerKey: z
+    .enum(['true', 'false'], expected('true or false'))
+    .optional()
+    .describe(
+      'Whether to return only messages that are the newest of their `key`, to follow the state of a topic: start with the `token` of the first page of its state. An empty body ends the key.',
+    ),
+  limit: limitSchema,
+  erasures: z
+    .enum(['true', 'false'], expected('true or false'))
+    .default('false')
+    .transform((text) => text === 'true')
+    .describe(
+      'With `true`, the response also lists messages that were erased, so that clients can remove their copies.',
+    ),
+  wait: wholeNumber(0, maxWaitSeconds).default(0).describe('Seconds to wait for new messages if there are none yet.'),
+});
+
+export const syncSchema = z.object({
+  items: z.array(messageSchema),
+  erased: z.array(hashSchema).optional().describe('Ids of erased messages; present with `erasures=true`.'),
+  token: tokenSchema,
+  more: z.boolean(),
+});
+
+export const syncEndpoints = [
+  endpoint({
+    method: 'get',
+    path: '/sync',
+    id: 'sync',
+    tag: 'offline',
+    summary: 'Fetch new messages',
+    description:
+      'Messages that the client has not received yet, from any node. Send the last `token` as `since`; without it, the response starts with the oldest messages. If `more` is true, send the next request immediately. With `wait`, the response is delayed until there are new messages, at most for this many seconds.',
+    scope: 'messages:read',
+    parameters: [tokenParameter, ifNoneMatch],
+    query: syncQuerySchema,
+    responses: content(
+      'New messages, and the token for the next request.',
+      { name: 'Delta', of: syncSchema },
+      'Grapevine-Consistency',
+    ),
+    errors: [...readErrors, 'INVALID_CURSOR', 'NOT_YET'],
+    async handle({ request, caller, query: { wait, since, newestPerKey, topics = [], ...query } }, ports) {
+      const required = requiredConsistency(request);
+      const read = (from: string | undefined, consistency: string | undefined) =>
+        ports.cluster.sync(caller, {
+          ...query,
+          topics,
+          newestPerKey: newestPerKey === 'true',
+          since: from,
+          consistency,
+        });
+      const poll = { since, required, topics, waitMs: wait * 1_000, signal: caller.signal };
+      const { items, erased, token, more } = await (wait === 0 ? read(since, required) : pollDelta(ports, poll, read));
+      const body = { items: items.map(messageView), erased: erased?.map(({ id }) => id), token, more };
+      return { headers: { [consistencyHeader]: token }, body };
     },
-  });
-}
+  }),
+];

@@ -2,8 +2,9 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { covers, decodeToken, encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
 import type { z } from 'zod';
-import { messagePageSchema, publishedSchema } from '../contract/responses.ts';
 import { type MobileUnderTest, maxRequestBytes, type Published, post, startMobile } from '../mobile.fixture.ts';
+import { publishedSchema } from './publish.ts';
+import { messagePageSchema } from './topic-messages.ts';
 
 let mobile: MobileUnderTest;
 before(async () => {

@@ -1,103 +1,145 @@
 import { decodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
+import { encodeCursor } from '@grapevine/shared/contracts/cursor.ts';
 import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
 import { tokenSchema } from '@grapevine/shared/contracts/node-api.ts';
-import { topicOfSegment } from '@grapevine/shared/contracts/topic-name.ts';
-import { parseInput } from '@grapevine/shared/http/parse.ts';
-import type { Request, Response, Router } from 'express';
+import { topicOfSegment, topicSegmentSchema } from '@grapevine/shared/contracts/topic-name.ts';
+import type { BffRequest } from '@grapevine/shared/http/bff-server.ts';
 import { z } from 'zod';
-import { requiredConsistency } from '../consistency-header.ts';
-import { messagesQuerySchema } from '../contract/requests.ts';
-import { messagePageSchema, type statePageSchema } from '../contract/responses.ts';
-import { clientCacheHeaders, sharePage } from '../gateway-cache-headers.ts';
-import { linkNext } from '../link-next.ts';
-import type { Context } from '../resolvers.ts';
-import { type ResourcePorts, serveResource } from '../resource.ts';
-import { run, storedDocument } from '../stored-documents.ts';
-import type { UnchangedPages } from '../unchanged-pages.ts';
-import { publishMessage } from './publish-message.ts';
+import { sharedPage } from '../cache-headers.ts';
+import { requiredConsistency, tokenParameter } from '../contract/consistency-header.ts';
+import { readErrors } from '../contract/errors.ts';
+import { messageSchema, messageView } from '../contract/message.ts';
+import { cursorSchema, ifNoneMatch, limitSchema } from '../contract/requests.ts';
+import { next } from '../contract/responses.ts';
+import { type Call, content, type EndpointPorts, endpoint, type Parameter } from '../endpoint.ts';
+import { nextLink, type Reply } from '../reply.ts';
 
-const messagesRoute = '/topics/:topic/messages';
-const stateRoute = '/topics/:topic/state';
+/** `?before=end` starts at the newest message and reads backward. Cursors have at least 40 characters, so none is equal to this text. */
+const endOfTopic = 'end';
 
-const messages = storedDocument(
-  'messages',
-  z.object({ messages: messagePageSchema.extend({ digest: z.string(), token: tokenSchema }) }),
-);
+export const topicParameter: Parameter = {
+  name: 'topic',
+  in: 'path',
+  schema: topicSegmentSchema,
+  description:
+    'The topic name as one path segment: write a slash in it as %2F. URLs cannot contain the topics . and ..; send them as ~. and ~..',
+};
 
-/**
- * `GET|POST /topics/{topic}/messages`. A `/` in the topic is sent as `%2F`, and the topics `.` and `..` as `~.` and `~..`. Pages are in topic
- * order, newest last: `after` reads forward from the oldest message, and `before` backward, starting at the newest with `before=end`.
- * `next` continues in the same direction.
- */
-export function serveTopicMessages(router: Router, ports: ResourcePorts): void {
-  serveResource(router, messagesRoute, ports, {
-    get: {
-      scope: 'messages:read',
-      async handle(request, response, context) {
-        const { token: _, ...body } = await readPage(request, response, context, ports.pages);
-        response.json(body);
-      },
-    },
-    post: {
-      scope: 'messages:write',
-      async handle(request, response, context) {
-        const { query, baseUrl: basePath } = request;
-        const readJson = (): Promise<unknown> => ports.readJson(request, response);
-        await publishMessage(request, response, { topic: topicOf(request), query, basePath, readJson }, context);
-      },
-    },
-  });
-}
+const messagesQuerySchema = z
+  .strictObject({
+    limit: limitSchema,
+    after: cursorSchema.optional().describe('`next` or `resume` of a page that was read forward.'),
+    before: cursorSchema
+      .optional()
+      .describe(
+        `\`next\` of a page that was read backward, or \`${endOfTopic}\` to start at the newest message. Cannot be combined with \`after\`.`,
+      ),
+  })
+  .refine(({ after, before }) => after === undefined || before === undefined, 'expected after or before, found both');
 
-/** `GET /topics/{topic}/state`: the newest message of each key, in pages like those of all messages. */
-export function serveTopicState(router: Router, ports: ResourcePorts): void {
-  serveResource(router, stateRoute, ports, {
-    get: {
-      scope: 'messages:read',
-      async handle(request, response, context) {
-        const { resume: _, ...body } = await readPage(request, response, context, ports.pages, true);
-        response.json(body satisfies z.output<typeof statePageSchema>);
-      },
-    },
-  });
-}
+/** Messages are in topic order, newest last, for both directions. */
+export const messagePageSchema = z.object({
+  items: z.array(messageSchema),
+  next,
+  resume: z
+    .string()
+    .optional()
+    .describe(
+      'Only on a page that ends with the newest message. Pass it as `after` at any later time to get the messages that have arrived since.',
+    ),
+});
 
-/** Reads the requested page and sets the headers of the response. */
-async function readPage(
-  request: Request,
-  response: Response,
-  context: Context,
-  pages: UnchangedPages,
-  newestPerKey = false,
-) {
-  const topic = topicOf(request);
-  const query = parseInput(messagesQuerySchema, request.query, 'query');
+/** The newest message of each key, in topic order like other pages. */
+export const statePageSchema = messagePageSchema.omit({ resume: true }).extend({
+  token: tokenSchema.describe(
+    'Covers everything on this page. To follow the state, pass the token of the first page as `since` to `/sync`, together with `newestPerKey=true`.',
+  ),
+});
+
+export const pageEndpoints = [
+  endpoint({
+    method: 'get',
+    path: '/topics/{topic}/messages',
+    id: 'listMessages',
+    tag: 'messages',
+    summary: 'Read a topic',
+    description:
+      'A page in topic order, newest last, for both directions. Without a cursor, reading starts at the oldest message and goes forward; `before=end` starts at the newest and goes backward. Pass `next` as `after` or `before` to continue in the same direction. Reading forward returns every message once, even while others write: messages that reached a node late come at the start of a page.',
+    scope: 'messages:read',
+    parameters: [topicParameter, tokenParameter, ifNoneMatch],
+    query: messagesQuerySchema,
+    responses: content(
+      'A page of messages; empty for a topic without messages.',
+      { name: 'MessagePage', of: messagePageSchema },
+      'Link',
+      'Grapevine-Consistency',
+    ),
+    errors: [...readErrors, 'INVALID_TOPIC', 'INVALID_CURSOR', 'NOT_YET'],
+    handle: (call, ports) => readPage(call, ports, false, ({ items, next, resume }) => ({ items, next, resume })),
+  }),
+  endpoint({
+    method: 'get',
+    path: '/topics/{topic}/state',
+    id: 'readState',
+    tag: 'messages',
+    summary: 'Read the current state of a topic',
+    description:
+      'The newest message of each `key`, in pages like those of all messages. A message with an empty body ends its key, which is then no longer part of the state; messages without a key never are. Send the `Grapevine-Consistency` of each page with the request for the next one. If a key changes meanwhile, its new message follows on a later page and replaces the earlier one.',
+    scope: 'messages:read',
+    parameters: [topicParameter, tokenParameter, ifNoneMatch],
+    query: messagesQuerySchema,
+    responses: content(
+      'A page of messages; empty for a topic without keys.',
+      { name: 'StatePage', of: statePageSchema },
+      'Link',
+      'Grapevine-Consistency',
+    ),
+    errors: [...readErrors, 'INVALID_TOPIC', 'INVALID_CURSOR', 'NOT_YET'],
+    handle: (call, ports) => readPage(call, ports, true, ({ items, next, token }) => ({ items, next, token })),
+  }),
+];
+
+type Page = z.output<typeof messagePageSchema> & z.output<typeof statePageSchema>;
+
+async function readPage<Body>(
+  { request, caller, query }: Call<z.output<typeof messagesQuerySchema>, unknown>,
+  { cluster, pages }: EndpointPorts,
+  newestPerKey: boolean,
+  bodyOf: (page: Page) => Body,
+): Promise<Reply<Body>> {
   const consistency = requiredConsistency(request);
-  const { client, caller } = context;
-  const { writes } = client;
-  const { messages: page } = await run(messages, { topic, ...query, newestPerKey, consistency }, context);
-  const { digest, ...body } = page;
-  linkNext(request, response, query.before === undefined ? 'after' : 'before', body.next);
-  const link = response.get('link');
+  const unchanged = pages.find(caller.identity, request, consistency);
+  if (unchanged !== undefined) return { status: 304, headers: { ...unchanged, ...sharedPage(request) } };
+
+  const topic = topicOf(request);
+  const { limit, after, before } = query;
+  const isBackward = before !== undefined;
+  const { writes } = cluster;
+  const page = await cluster.messages(caller, topic, {
+    limit,
+    after,
+    before: before === endOfTopic ? undefined : before,
+    direction: isBackward ? 'backward' : 'forward',
+    newestPerKey,
+    consistency,
+  });
+  const { items, end, hasNext, hasPrevious, token } = page;
+  const [first] = items;
+  const earlier = isBackward && hasPrevious && first !== undefined ? encodeCursor(first) : undefined;
+  const later = !isBackward && hasNext ? end : undefined;
+  const next = earlier ?? later ?? null;
+  const { digest } = page.topic;
   const headers = {
-    ...clientCacheHeaders,
     // The digest identifies the topic's messages, and the URL the part of them on this page. So the ETag needs no hash of the body.
     etag: `W/"${digest}"`,
-    [consistencyHeader]: body.token,
-    ...(link === undefined ? {} : { link }),
+    [consistencyHeader]: token,
+    ...nextLink(request, isBackward ? 'before' : 'after', next),
   };
-  response.set(headers);
-  sharePage(request, response);
-  const state = { topic, digest, vector: decodeToken(body.token), writes };
-  pages.keep(caller.identity, request.originalUrl, {
-    state,
-    headers,
-    route: newestPerKey ? stateRoute : messagesRoute,
-  });
-  return body;
+  pages.keep(caller.identity, request, { state: { topic, digest, vector: decodeToken(token), writes }, headers });
+  const body = bodyOf({ items: items.map(messageView), next, resume: hasNext ? undefined : end, token });
+  return { headers: { ...headers, ...sharedPage(request) }, body };
 }
 
-function topicOf(request: Request): string {
-  const { topic } = request.params;
-  return topicOfSegment(typeof topic === 'string' ? topic : '');
+export function topicOf({ params }: BffRequest): string {
+  return topicOfSegment(String(params['topic']));
 }

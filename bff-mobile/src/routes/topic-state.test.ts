@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import type { z } from 'zod';
-import { statePageSchema } from '../contract/responses.ts';
 import { type MobileUnderTest, startMobile } from '../mobile.fixture.ts';
+import { statePageSchema } from './topic-messages.ts';
 
 let mobile: MobileUnderTest;
 before(async () => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { topicPageSchema } from '../contract/responses.ts';
 import { type MobileUnderTest, startMobile } from '../mobile.fixture.ts';
+import { topicPageSchema } from './topics.ts';
 
 let mobile: MobileUnderTest;
 before(async () => {

@@ -1,33 +1,53 @@
 import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
-import { tokenSchema } from '@grapevine/shared/contracts/node-api.ts';
-import { parseInput } from '@grapevine/shared/http/parse.ts';
-import type { Router } from 'express';
+import { hashSchema, type Topic } from '@grapevine/shared/contracts/node-api.ts';
+import { hlcHexMs } from '@grapevine/shared/log/hlc.ts';
 import { z } from 'zod';
-import { requiredConsistency } from '../consistency-header.ts';
-import { topicsQuerySchema } from '../contract/requests.ts';
-import { topicPageSchema } from '../contract/responses.ts';
-import { sharePage } from '../gateway-cache-headers.ts';
-import { linkNext } from '../link-next.ts';
-import { type ResourcePorts, serveResource } from '../resource.ts';
-import { run, storedDocument } from '../stored-documents.ts';
+import { sharedPage } from '../cache-headers.ts';
+import { requiredConsistency, tokenParameter } from '../contract/consistency-header.ts';
+import { readErrors } from '../contract/errors.ts';
+import { ifNoneMatch, namesQuerySchema } from '../contract/requests.ts';
+import { next, size } from '../contract/responses.ts';
+import { content, endpoint } from '../endpoint.ts';
+import { nextLink } from '../reply.ts';
 
-const topics = storedDocument('topics', z.object({ topics: topicPageSchema.extend({ token: tokenSchema }) }));
+const topicSchema = z.object({
+  name: z.string(),
+  count: size,
+  digest: hashSchema,
+  /** Time of the newest message. */
+  lastAt: z.iso.datetime(),
+});
+export const topicPageSchema = z.object({ items: z.array(topicSchema), next });
 
-/** `GET /topics`: topics in byte order of their names. `next` is the `after` of the next page. */
-export function serveTopics(router: Router, ports: ResourcePorts): void {
-  serveResource(router, '/topics', ports, {
-    get: {
-      scope: 'messages:read',
-      async handle(request, response, context) {
-        const query = parseInput(topicsQuerySchema, request.query, 'query');
-        const consistency = requiredConsistency(request);
-        const { topics: read } = await run(topics, { ...query, consistency }, context);
-        const { token, ...page } = read;
-        linkNext(request, response, 'after', page.next);
-        response.set(consistencyHeader, token);
-        sharePage(request, response);
-        response.json(page);
-      },
+export const topicEndpoints = [
+  endpoint({
+    method: 'get',
+    path: '/topics',
+    id: 'listTopics',
+    tag: 'topics',
+    summary: 'List topics',
+    description: 'Topics with messages, in byte order of their names. Pass `next` as `after` to get the next page.',
+    scope: 'messages:read',
+    parameters: [tokenParameter, ifNoneMatch],
+    query: namesQuerySchema,
+    responses: content(
+      'A page of topics.',
+      { name: 'TopicPage', of: topicPageSchema },
+      'Link',
+      'Grapevine-Consistency',
+    ),
+    errors: [...readErrors, 'INVALID_CURSOR', 'NOT_YET'],
+    async handle({ request, caller, query }, { cluster }) {
+      const { items, next, token } = await cluster.topics(caller, {
+        ...query,
+        consistency: requiredConsistency(request),
+      });
+      const headers = { ...nextLink(request, 'after', next), [consistencyHeader]: token, ...sharedPage(request) };
+      return { headers, body: { items: items.map(topicView), next } };
     },
-  });
+  }),
+];
+
+function topicView({ name, count, digest, lastHlc }: Topic): z.output<typeof topicSchema> {
+  return { name, count, digest, lastAt: new Date(hlcHexMs(lastHlc)).toISOString() };
 }

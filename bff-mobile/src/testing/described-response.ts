@@ -2,12 +2,13 @@ import assert from 'node:assert/strict';
 import type { ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
 import { problemSchema } from '@grapevine/shared/errors/problem.ts';
 import type { z } from 'zod';
-import { commonErrors, type OperationDescription } from '../openapi/operations.ts';
+import { commonErrors } from '../contract/errors.ts';
+import type { Endpoint } from '../endpoint.ts';
 
 /** Fails unless the document describes this response of `operation`. */
-export async function checkAnswer(operation: OperationDescription, response: Response): Promise<void> {
+export async function checkResponse(operation: Endpoint, response: Response): Promise<void> {
   const where = `${operation.id} ${response.status}`;
-  const described = operation.answers.find(({ status }) => status === response.status);
+  const described = operation.responses.find(({ status }) => status === response.status);
   if (described === undefined) {
     assert.equal(response.headers.get('content-type'), 'application/problem+json', where);
     const { code, status } = problemSchema.parse(await response.json());

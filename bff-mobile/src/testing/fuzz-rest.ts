@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { z } from 'zod';
+import { endpoints } from '../endpoints.ts';
 import type { MobileUnderTest } from '../mobile.fixture.ts';
 import { openApiDocument } from '../openapi/document.ts';
-import { operations } from '../openapi/operations.ts';
 import { arbitraryRequest, type JsonSchema, type OperationObject, type ParameterObject } from './arbitrary-requests.ts';
-import { checkAnswer } from './described-response.ts';
+import { checkResponse } from './described-response.ts';
 
 /** Timeout of calls to nodes in milliseconds: long enough for a machine that is busy with other tests. */
 export const patienceMs = 60_000;
@@ -44,14 +44,14 @@ export async function fuzzRest(mobile: MobileUnderTest, { seed, runs }: FuzzOpti
     // Long polls would only delay the test.
     wait: ['0'],
   };
-  for (const operation of operations) {
+  for (const operation of endpoints) {
     const described = resolved(operation.method, operation.path);
     await fc.assert(
       fc.asyncProperty(arbitraryRequest(described, known), async ({ path, headers, body }) => {
         const method = operation.method.toUpperCase();
         const response = await mobile.call(path, { method, headers, ...(body === undefined ? {} : { body }) });
         assert.ok(response.status < 500, `${operation.id}: ${response.status} ${await response.clone().text()}`);
-        await checkAnswer(operation, response);
+        await checkResponse(operation, response);
       }),
       { seed, numRuns: runs },
     );

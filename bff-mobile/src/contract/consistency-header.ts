@@ -1,0 +1,53 @@
+/** The consistency header, with which clients read their own writes. */
+import type { IncomingMessage } from 'node:http';
+import { decodeToken, joinTokens } from '@grapevine/shared/contracts/consistency-token.ts';
+import { expected } from '@grapevine/shared/contracts/expected.ts';
+import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
+import { tokenSchema } from '@grapevine/shared/contracts/node-api.ts';
+import { parseInput } from '@grapevine/shared/http/parse.ts';
+import type { Parameter } from '../endpoint.ts';
+
+/**
+ * Longest accepted consistency token in characters, enough for 279 origins. The BFF sends it to a node in the URL, and URL and headers together
+ * are limited to 16 KiB.
+ */
+const maxTokenLength = 8_192;
+
+export const clientTokenSchema = tokenSchema.max(
+  maxTokenLength,
+  expected(`a token of at most ${maxTokenLength} characters`),
+);
+const tokenHeaderSchema = clientTokenSchema.optional();
+
+export const tokenParameter: Parameter = {
+  name: 'Grapevine-Consistency',
+  in: 'header',
+  schema: tokenHeaderSchema,
+  description:
+    'Consistency token from an earlier response. This response then includes everything that the token covers; 409 NOT_YET if no node has all of it yet.',
+};
+export const lookupToken: Parameter = {
+  ...tokenParameter,
+  description:
+    'Consistency token from an earlier response. With it, 404 means that the message does not exist in anything that the token covers; 409 NOT_YET means that no node has all of it yet.',
+};
+export const earlierToken: Parameter = {
+  ...tokenParameter,
+  description:
+    'Consistency token from an earlier response. The token of this response covers everything that it covers.',
+};
+
+/** Returns the consistency token that the response must cover; undefined if the request has none. Throws `INVALID_ARGUMENT` for an invalid one. */
+export function requiredConsistency({ headers }: IncomingMessage): string | undefined {
+  return parseInput(tokenHeaderSchema, headers[consistencyHeader], consistencyHeader);
+}
+
+/**
+ * Returns a function that joins the response's token with that of `request`, so that a client that always sends its last token never reads
+ * an older state. Call it before anything is stored, because it throws for an invalid token.
+ */
+export function tokenJoiner(request: IncomingMessage): (token: string) => string {
+  const required = requiredConsistency(request);
+  const earlier = required === undefined ? undefined : decodeToken(required);
+  return (token) => joinTokens(token, earlier);
+}

@@ -1,0 +1,25 @@
+import type { Endpoint } from './endpoint.ts';
+import { consistencyEndpoints } from './routes/consistency.ts';
+import { deadLetterEndpoints } from './routes/dead-letters.ts';
+import { messageEndpoints } from './routes/message.ts';
+import { outboxEndpoints } from './routes/outbox.ts';
+import { publishEndpoints } from './routes/publish.ts';
+import { queueEndpoints } from './routes/queues.ts';
+import { schemaEndpoints } from './routes/schemas.ts';
+import { syncEndpoints } from './routes/sync.ts';
+import { pageEndpoints } from './routes/topic-messages.ts';
+import { topicEndpoints } from './routes/topics.ts';
+
+/** The whole API, in the order of its reference. */
+export const endpoints: readonly Endpoint[] = [
+  ...topicEndpoints,
+  ...pageEndpoints,
+  ...publishEndpoints,
+  ...messageEndpoints,
+  ...syncEndpoints,
+  ...outboxEndpoints,
+  ...schemaEndpoints,
+  ...queueEndpoints,
+  ...deadLetterEndpoints,
+  ...consistencyEndpoints,
+];

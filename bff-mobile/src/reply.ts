@@ -1,0 +1,65 @@
+import type { ServerResponse } from 'node:http';
+import { constants } from 'node:zlib';
+import type { BffRequest } from '@grapevine/shared/http/bff-server.ts';
+import { clientHas, etagOf } from '@grapevine/shared/http/etag.ts';
+import compression from 'compression';
+import type { Request, Response } from 'express';
+import { clientCacheHeaders } from './cache-headers.ts';
+
+/** Names are in lower case. */
+type Headers = Readonly<Record<string, string>>;
+
+/** What a handler returns. The default status is 200. */
+export type Reply<Body> =
+  | { readonly status?: 200 | 201 | 202; readonly headers?: Headers; readonly body: Body }
+  | { readonly status: 204 | 304; readonly headers?: Headers; readonly body?: never };
+
+/** Smallest response to compress, in bytes; shorter ones fit into one packet anyway. */
+const minCompressedBytes = 1_024;
+/** Brotli quality: compressing a page takes less time than sending it over a mobile network. The highest quality takes a hundred times as long. */
+const brotliQuality = 5;
+
+/** Compresses with Brotli, gzip or deflate, as the client prefers. */
+const compress = compression({ threshold: 0, brotli: { params: { [constants.BROTLI_PARAM_QUALITY]: brotliQuality } } });
+
+/** Sends a reply with its body as JSON. */
+export function sendReply(request: BffRequest, response: ServerResponse, reply: Reply<unknown>): void {
+  const { status = 200, body } = reply;
+  const headers = { ...clientCacheHeaders, ...reply.headers };
+  if (body === undefined) response.writeHead(status, headers).end();
+  else sendText(request, response, { status, headers, type: 'application/json', text: JSON.stringify(body) });
+}
+
+export interface TextResponse {
+  readonly status: number;
+  readonly headers: Headers;
+  readonly type: string;
+  readonly text: string;
+}
+
+/** Sends a text, or 304 to a read that already has it. Without an ETag in `headers`, it gets a weak one, which holds for all encodings. */
+export function sendText(
+  request: BffRequest,
+  response: ServerResponse,
+  { status, headers, type, text }: TextResponse,
+): void {
+  const etag = headers['etag'] ?? `W/${etagOf(text)}`;
+  if ((request.method === 'GET' || request.method === 'HEAD') && clientHas(request, etag)) {
+    response.writeHead(304, { ...headers, etag }).end();
+    return;
+  }
+  const bytes = Buffer.byteLength(text);
+  const all = { ...headers, etag, 'content-type': `${type}; charset=utf-8`, 'content-length': bytes };
+  const send = (): void => void response.writeHead(status, all).end(text);
+  if (bytes < minCompressedBytes) send();
+  else compress(request as Request, response as Response, send);
+}
+
+/** Returns a `Link` to the next page (RFC 8288): the URL of this request with `parameter` set to `cursor`. The last page has none. */
+export function nextLink({ originalUrl }: BffRequest, parameter: string, cursor: string | null): Headers {
+  if (cursor === null) return {};
+  const [path = '', search] = originalUrl.split('?', 2);
+  const query = new URLSearchParams(search);
+  query.set(parameter, cursor);
+  return { link: `<${path}?${query.toString()}>; rel="next"` };
+}

@@ -1,0 +1,49 @@
+import { parse as parseQuery } from 'node:querystring';
+import type { Middleware } from '@grapevine/shared/http/bff-server.ts';
+import { closeSignal } from '@grapevine/shared/http/disconnect-signal.ts';
+import { parseInput } from '@grapevine/shared/http/parse.ts';
+import { requestIdOf } from '@grapevine/shared/http/problem-handler.ts';
+import { readJson } from '@grapevine/shared/http/read-json.ts';
+import { deadlineOf } from '@grapevine/shared/http/time-left.ts';
+import { type IdentityVerifier, requireScope } from '@grapevine/shared/identity/identity.ts';
+import { verifyGateway } from '@grapevine/shared/identity/verify-gateway.ts';
+import { z } from 'zod';
+import type { Endpoint, EndpointPorts } from './endpoint.ts';
+import { sendReply } from './reply.ts';
+
+export interface ServePorts extends EndpointPorts {
+  /** Verifies identity headers from the gateway. */
+  readonly verifier: IdentityVerifier;
+  readonly maxRequestBytes: number;
+}
+
+const noQuerySchema = z.strictObject({});
+
+/** Checks caller, scope, query and body as the endpoint declares them, calls its handler and sends the reply. */
+export function serveEndpoint(endpoint: Endpoint, ports: ServePorts): Middleware {
+  const { method, query: querySchema = noQuerySchema, body: bodySchema } = endpoint;
+  const scopes = [endpoint.scope].flat();
+  return async (request, response) => {
+    const identity = verifyGateway(ports.verifier, request);
+    request.identity = identity;
+    requireScope(identity, ...scopes);
+    const caller = {
+      identity,
+      requestId: requestIdOf(request),
+      deadlineMs: deadlineOf(request, ports.clock),
+      // A write runs to its end even if the client disconnects.
+      signal: method === 'get' ? closeSignal(request.socket) : undefined,
+    };
+    const query = parseInput(querySchema, queryOf(request.originalUrl), 'query');
+    const body =
+      bodySchema &&
+      parseInput(bodySchema.of, await readJson(request, ports.maxRequestBytes), bodySchema.label ?? 'request');
+    sendReply(request, response, await endpoint.handle({ request, caller, query, body }, ports));
+  };
+}
+
+/** Every parameter is a string, or a list if it is repeated. */
+function queryOf(url: string): object {
+  const start = url.indexOf('?');
+  return start === -1 ? {} : parseQuery(url.slice(start + 1));
+}
