@@ -25,8 +25,6 @@ const libraries = { client: 'client/src/connect.ts', verifier: 'package/verifier
 /** Files that services read beside their code. */
 const assets = [
   'bff-web/graphiql/*.js',
-  'bff-mobile/src/*.graphql',
-  'bff-mobile/src/documents/*.graphql',
   'bff-web/console/dist',
   // For users, who generate clients from it.
   'bff-service/proto',

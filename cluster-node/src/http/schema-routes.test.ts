@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { identityHeader, watermarksHeader } from '@grapevine/shared/contracts/headers.ts';
+import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import { codeOf, TestNode, vouched } from '@grapevine/test/fixtures/node-http.ts';
 
 const path = (pattern, rest = '') => `/v1/schemas/${encodeURIComponent(pattern)}${rest}`;

@@ -72,7 +72,8 @@ export class SteadyClient {
         this.errors.push(`${at} ${url}: ${response.status} ${JSON.stringify(response.body)}`);
         return undefined;
       } catch (error) {
-        const { kind, message } = failureOf(url, error instanceof Error ? error.cause : error);
+        const cause = error instanceof Error ? error.cause : error;
+        const { kind, message } = failureOf(url, cause, !failedToConnect(cause));
         if (!(kind === 'refused' || message.includes(beforeRequest)) || attempt === this.#gateways.length - 1) {
           this.errors.push(`${at} ${kind} ${message}`);
           return undefined;
@@ -82,4 +83,11 @@ export class SteadyClient {
     }
     return undefined;
   }
+}
+
+/** Whether `fetch` failed before it had a connection. */
+function failedToConnect(cause: unknown): boolean {
+  if (!(cause instanceof Error)) return false;
+  const { code, syscall }: NodeJS.ErrnoException = cause;
+  return syscall === 'connect' || code === 'UND_ERR_CONNECT_TIMEOUT';
 }

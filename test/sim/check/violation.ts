@@ -13,6 +13,7 @@ export const guarantees = {
   C11: "timestamps increase along a log, and neither a peer's clock nor an earlier error of the node's own moves them into the future",
   C12: 'once an id is reported as settled, every node ends up with it for its idempotency key',
   C13: 'a node that has a request to erase a message does not show it, and in the end no disk has its body',
+  C14: 'a repeated job that a newer message has replaced stays ended when that message is erased',
   L1: 'once the faults have ended, all roots become equal within the rounds allowed',
   L2: 'once the faults have ended, all nodes agree on who is alive',
   L3: 'every publish that a running node accepts gets a response',
