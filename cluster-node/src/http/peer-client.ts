@@ -176,7 +176,7 @@ export class PeerClient {
   #unreachable(error: unknown): GrapevineError {
     return new GrapevineError(
       'UNAVAILABLE',
-      `The request to node ${this.#peer.name} at ${this.#peer.http} failed: ${error instanceof Error ? connectionError(error).message : String(error)}.`,
+      `The request to node ${this.#peer.name} at ${this.#peer.http} failed: ${reasonOf(error)}.`,
       { retryAfterSeconds: 1, cause: error },
     );
   }
@@ -217,4 +217,10 @@ function parseJson(text: string): unknown {
   } catch {
     return undefined;
   }
+}
+
+/** `fetch` hides the reason (such as a refused connection) in the cause of its error. */
+function reasonOf(error: unknown): string {
+  if (!(error instanceof Error)) return String(error);
+  return connectionError(error.cause instanceof Error ? error.cause : error).message;
 }

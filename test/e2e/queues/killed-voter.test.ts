@@ -13,10 +13,7 @@ test('the only voter has the same head after a kill, and does not repeat the job
   const { family, nodes, client } = await startQueueNodes(resources, { environment }, [1]);
   const { queues } = client;
   let [node] = nodes;
-  let unsigned = 0;
-  // On a busy machine, the database may get the commit before the kill.
-  for (let round = 0; unsigned < 2; round++) {
-    assert.ok(round < 10, 'the kills leave unsigned commits');
+  for (let round = 0; round < 2; round++) {
     await until('it accepts a job', () => client.publish(caller, { messages: [{ topic: 'jobs', body: `${round}` }] }));
     const { jobs } = await until('it delivers', () => queues.lease(caller, 'jobs', { count: 10, waitMs: 20_000 }));
     assert.deepEqual(
@@ -29,7 +26,7 @@ test('the only voter has the same head after a kill, and does not repeat the job
     await node.end('SIGKILL');
     const { origins, problems } = await fsck(family.folder(1));
     assert.deepEqual(problems, []);
-    if (origins[0].size < head.size) unsigned++;
+    assert.equal(origins[0].size, head.size, 'the last commit is on the disk, with its signature');
     // Without queues, it writes no claim after the start.
     node = await family.start(1, { GRAPEVINE_NODE__QUEUES__VOTERS: '[]' });
     assert.deepEqual(JSON.parse((await node.api.raw('/v1/heads')).text).heads, [head]);
