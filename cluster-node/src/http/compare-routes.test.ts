@@ -79,6 +79,21 @@ test('the error names a peer that does not respond', async (t) => {
   assert.match(problemSchema.parse(answer.body).detail, /node-b.*ECONNREFUSED/);
 });
 
+test('a redirect of a peer is not followed, because the request carries the identity of this node', async (t) => {
+  const { a, b, stop } = await startPair();
+  t.after(stop);
+  const paths = [];
+  const server = createServer(({ url }, response) => {
+    paths.push(url);
+    response.writeHead(url === '/elsewhere' ? 404 : 307, { location: '/elsewhere' }).end();
+  });
+  const peer = await listen(server, { name: 'peer', host: '127.0.0.1', port: 0, portFlag: '-', drainMs: 0 });
+  t.after(() => peer.stop());
+  a.service.others = [{ ...b.service.member(), http: peer.url }];
+  const response = await a.get('/v1/compare?peer=node-b');
+  assert.deepEqual([response.status, paths], [503, ['/v1/heads']]);
+});
+
 test('heads without a valid signature are rejected', async (t) => {
   const { a, b, stop } = await startPair();
   t.after(stop);

@@ -13,7 +13,7 @@ import { voteResponseSchema } from '@grapevine/shared/contracts/queue-api.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { errorFromProblem } from '@grapevine/shared/errors/problem.ts';
 import { connectionError } from '@grapevine/shared/http/connection-error.ts';
-import type { PeerFetch } from '@grapevine/shared/http-client/peer-fetch.ts';
+import type { PeerFetch } from '@grapevine/shared/http/mutual-tls.ts';
 import type { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
 import type { Scope } from '@grapevine/shared/identity/scopes.ts';
 import { DecodeError } from '@grapevine/shared/log/decode-error.ts';
@@ -158,6 +158,7 @@ export class PeerClient {
         ...(json === undefined
           ? { headers: identity }
           : { method: 'POST', body: json, headers: { ...identity, 'content-type': 'application/json' } }),
+        redirect: 'error',
         signal: this.#signal,
       });
     } catch (error) {
