@@ -1,53 +1,54 @@
+import type { IncomingHttpHeaders } from 'node:http';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import type { RequestHandler, Response } from 'express';
+import express, { type Request } from 'express';
+import { LRUCache } from 'lru-cache';
 
-const eventStream = 'text/event-stream';
-/** Media types of a single result, in order of preference. A client that accepts several of them gets the first. */
-const resultTypes = [['application/json', 'application/graphql-response+json'], [eventStream], ['multipart/mixed']];
+export const eventStream = 'text/event-stream';
+/** Media types of a single result. The client's weights decide only within one list; an earlier list wins. */
+const resultTypes = [
+  ['application/json', 'application/graphql-response+json'],
+  [eventStream],
+  ['multipart/mixed'],
+] as const;
 
 /** Media type of the result of a query or mutation. */
-export type ResultType =
-  | 'application/json'
-  | 'application/graphql-response+json'
-  | typeof eventStream
-  | 'multipart/mixed';
+export type ResultType = (typeof resultTypes)[number][number];
+
+/** What the Accept header of a request allows. */
+export interface AcceptedTypes {
+  readonly resultType: ResultType;
+  /** Whether subscriptions are possible. */
+  readonly hasStreams: boolean;
+}
 
 /** A parameter of a media type, other than the weight `q`. */
 const parameter = /;\s*(?!q\s*=)[^\s;,="]+\s*=\s*(?:"(?:[^"\\]|\\.)*"|[^\s;,"]*)/gi;
 
-/**
- * Removes all parameters except `q` from the Accept header. Other parameters, such as a charset or a protocol version, do not mean that the
- * client rejects the plain media type.
- */
-export const ignoreAcceptParameters: RequestHandler = ({ headers }, _response, next) => {
-  if (headers.accept !== undefined) headers.accept = headers.accept.replace(parameter, '');
-  next();
-};
+/** By Accept header. Each kind of client always sends the same one, so a hundred are plenty. */
+const negotiated = new LRUCache<string, AcceptedTypes>({ max: 100, memoMethod: negotiate });
 
-/** Chooses the media type of the result. Throws `NOT_ACCEPTABLE`, before anything is executed, if the client accepts none. */
-export const negotiateResultType: RequestHandler = (request, response, next) => {
-  const type = resultTypes.map((types) => request.accepts(types)).find((accepted) => accepted !== false);
-  if (type === undefined) {
-    throw notAcceptable(`application/json, application/graphql-response+json or ${eventStream}`, request.get('accept'));
-  }
-  response.locals['resultType'] = type;
-  // Yoga ignores weights, so it gets only the chosen type for a single result and, if the client accepts it, the one for streams.
-  const streams = request.accepts([eventStream]) !== false;
-  request.headers.accept = streams && type !== eventStream ? `${type}, ${eventStream}` : String(type);
-  next();
-};
-
-/** Returns the chosen type; undefined if the request failed before. */
-export function resultTypeOf({ locals }: Response): ResultType | undefined {
-  return locals['resultType'] as ResultType | undefined;
+/** Throws `NOT_ACCEPTABLE` if the header allows no type of result. */
+export function acceptedTypes(accept: string | undefined): AcceptedTypes {
+  return negotiated.memo(accept || '*/*');
 }
 
-/** Returns the error for a subscription whose `Accept` header does not allow an event stream; `undefined` if it does. */
-export function noStreamFor(accept: string | null): GrapevineError | undefined {
-  if (accept?.includes(eventStream) === true) return undefined;
-  return notAcceptable(`${eventStream}, in which subscriptions come`, accept);
+function negotiate(accept: string): AcceptedTypes {
+  const resultType = resultTypes.map((types) => preferredType(accept, types)).find((type) => type !== undefined);
+  if (resultType !== undefined) return { resultType, hasStreams: preferredType(accept, [eventStream]) !== undefined };
+  throw notAcceptable(`application/json, application/graphql-response+json or ${eventStream}`, accept);
 }
 
-function notAcceptable(allowed: string, found: string | null | undefined): GrapevineError {
+/** Returns the one of `types` that the client prefers. Parameters such as a charset or a protocol version do not exclude a type. */
+export function preferredType<Type extends string>(accept: string, types: readonly Type[]): Type | undefined {
+  const type = negotiator({ accept: accept.replace(parameter, '') }).accepts([...types]);
+  return types.find((one) => one === type);
+}
+
+/** Returns Express's methods for content negotiation, which the requests of a router without an application lack. */
+export function negotiator(headers: IncomingHttpHeaders): Pick<Request, 'accepts' | 'acceptsEncodings'> {
+  return Object.create(express.request, { headers: { value: headers } });
+}
+
+export function notAcceptable(allowed: string, found: string | null): GrapevineError {
   return new GrapevineError('NOT_ACCEPTABLE', `Expected an Accept header that allows ${allowed}; found ${found}.`);
 }

@@ -4,9 +4,11 @@ import {
   type ExecutionResult,
   execute,
   GraphQLError,
+  getOperationAST,
   type OperationDefinitionNode,
 } from 'graphql';
 import { type CompiledQuery, compileQuery, isCompiledQuery } from 'graphql-jit';
+import type { Plugin } from 'graphql-yoga';
 import { directivesOf } from './document-limits.ts';
 
 /** Executions after which an operation is compiled. Compiling takes as long as tens of executions, so it is not worth it for rare ones. */
@@ -15,34 +17,29 @@ const worthCompiling = 3;
 type Run = CompiledQuery['query'];
 
 /**
- * Executes queries, and compiles frequent ones to JavaScript. Only for operations of validated documents in the document cache: compiled code
- * is removed together with its document.
+ * Executes queries and mutations by graphql-js, and compiles frequent ones to JavaScript, with the same results. Compiled code is removed
+ * together with its document in Yoga's cache.
  */
-export class CompiledQueries {
-  readonly #executions = new WeakMap<OperationDefinitionNode, number>();
-  /** Undefined for operations that the executor handles. */
-  readonly #compiled = new WeakMap<OperationDefinitionNode, Run | undefined>();
-
-  /** Executes `operation`, which is the one that `args` select. The result is the same with and without compilation. */
-  async execute(operation: OperationDefinitionNode, args: ExecutionArgs): Promise<ExecutionResult> {
-    const run = this.#compiledOf(operation, args);
+export function useCompiledQueries(): Plugin {
+  const known = new WeakMap<OperationDefinitionNode, { executions: number; run?: Run | undefined }>();
+  const compiledFor = (args: ExecutionArgs): Run | undefined => {
+    const operation = getOperationAST(args.document, args.operationName);
+    if (operation == null) return undefined;
+    const entry = known.getOrInsert(operation, { executions: 0 });
+    if (++entry.executions === worthCompiling) entry.run = compile(args);
+    return entry.run;
+  };
+  const executeOperation = async (args: ExecutionArgs): Promise<ExecutionResult> => {
+    const run = compiledFor(args);
     if (run === undefined) return execute(args);
     const result = await run(args.rootValue, args.contextValue, args.variableValues);
     if (result.errors === undefined) return result;
     return { ...result, errors: result.errors.map((error) => placed(error, args.document)) };
-  }
-
-  #compiledOf(operation: OperationDefinitionNode, args: ExecutionArgs): Run | undefined {
-    if (this.#compiled.has(operation)) return this.#compiled.get(operation);
-    const executions = (this.#executions.get(operation) ?? 0) + 1;
-    this.#executions.set(operation, executions);
-    if (executions < worthCompiling) return undefined;
-    const run = compile(args);
-    this.#compiled.set(operation, run);
-    return run;
-  }
+  };
+  return { onExecute: ({ setExecuteFn }) => setExecuteFn(executeOperation) };
 }
 
+/** Returns undefined for an operation that has to stay with graphql-js. */
 function compile({ schema, document, operationName }: ExecutionArgs): Run | undefined {
   // The compiler handles `@skip` and `@include` differently if a fragment is spread several times.
   if (directivesOf(document) > 0) return undefined;

@@ -1,22 +1,14 @@
 import type { BffWebConfig } from '@grapevine/shared/config/schema.ts';
 import type { ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
-import {
-  type DocumentNode,
-  GraphQLError,
-  type GraphQLSchema,
-  type ParseOptions,
-  parse,
-  type Source,
-  specifiedRules,
-  type ValidationRule,
-  validate,
-} from 'graphql';
+import { type DocumentNode, GraphQLError, parse, type Source, specifiedRules, validate } from 'graphql';
+import type { Plugin } from 'graphql-yoga';
+import { LRUCache } from 'lru-cache';
 import { type DocumentLimits, limitRules } from './document-limits.ts';
 
 /** Documents in the cache; an application has tens of them. */
 const maxDocuments = 1_000;
-/** Longest document to cache, in characters. Together with `maxDocuments`, this limits the memory to about 100 MiB of parsed documents. */
-const maxRemembered = 8_192;
+/** Characters of all documents in the cache. Parsed, they take about 100 MiB. */
+const maxCharacters = 8 * 1024 * 1024;
 
 /**
  * Most characters and lines of a document whose errors have locations. Each location is found by counting lines from the start, and one error can
@@ -24,57 +16,41 @@ const maxRemembered = 8_192;
  */
 const maxLocated = { characters: 32_768, lines: 1_000 };
 
-/** A valid document, or its errors. */
-export type ReadDocument =
-  | { readonly document: DocumentNode; readonly errors?: never }
-  | { readonly document?: never; readonly errors: readonly GraphQLError[] };
-
-/** Parses and validates documents, and caches the results. */
-export class Documents {
-  readonly #schema: GraphQLSchema;
-  readonly #maxTokens: number;
-  readonly #rules: readonly ValidationRule[];
-  readonly #known = new Map<string, ReadDocument>();
-
-  constructor(schema: GraphQLSchema, limits: DocumentLimits & Pick<BffWebConfig, 'maxTokens'>) {
-    this.#schema = schema;
-    this.#maxTokens = limits.maxTokens;
-    this.#rules = [...specifiedRules, ...limitRules(limits)];
-  }
-
-  read(text: string): ReadDocument {
-    const before = this.#known.get(text);
-    if (before !== undefined) return before;
-    const found = this.#read(text);
-    if (text.length <= maxRemembered) {
-      if (this.#known.size >= maxDocuments) this.#known.clear();
-      this.#known.set(text, found);
-    }
-    return found;
-  }
-
-  #read(text: string): ReadDocument {
-    try {
-      const document = parseWithin(this.#maxTokens, text);
-      const errors = validate(this.#schema, document, this.#rules);
-      return errors.length === 0 ? { document } : { errors };
-    } catch (error) {
-      if (!(error instanceof GraphQLError)) throw error;
-      error.extensions['code'] ??= 'GRAPHQL_PARSE_FAILED' satisfies ErrorCode;
-      return { errors: [error] };
-    }
-  }
+/**
+ * Parses and validates documents within their limits, and caches the results. It replaces Yoga's cache, which limits only the number of
+ * documents, whatever their size, and builds a key from the names of all validation rules for every request.
+ */
+export function useDocuments(limits: DocumentLimits & Pick<BffWebConfig, 'maxTokens'>): Plugin {
+  const rules = [...specifiedRules, ...limitRules(limits)];
+  const parsed = new LRUCache<string, DocumentNode>({
+    max: maxDocuments,
+    maxSize: maxCharacters,
+    sizeCalculation: (_document, text) => text.length,
+    memoMethod: (text) => parseWithin(limits.maxTokens, text),
+  });
+  const validated = new WeakMap<DocumentNode, readonly GraphQLError[]>();
+  const parseCached = (source: string | Source): DocumentNode =>
+    parsed.memo(typeof source === 'string' ? source : source.body);
+  return {
+    onParse: ({ setParseFn }) => setParseFn(parseCached),
+    onValidate({ params: { schema, documentAST }, setResult }) {
+      setResult(validated.getOrInsertComputed(documentAST, (document) => validate(schema, document, rules)));
+    },
+  };
 }
 
-/** Parses a document. Throws `GraphQLError`; with the code `QUERY_TOO_COMPLEX` if it has more than `maxTokens` lexical tokens. */
-export function parseWithin(maxTokens: number, source: string | Source, options?: ParseOptions): DocumentNode {
-  const text = typeof source === 'string' ? source : source.body;
+function parseWithin(maxTokens: number, text: string): DocumentNode {
   const noLocation = text.length > maxLocated.characters || text.split(/\r\n|[\n\r]/).length > maxLocated.lines;
   try {
-    return parse(source, { ...options, maxTokens, noLocation });
+    return parse(text, { maxTokens, noLocation });
   } catch (error) {
-    if (!(error instanceof GraphQLError) || !error.message.includes('tokens. Parsing aborted')) throw error;
-    const message = `Expected at most ${maxTokens} lexical tokens.`;
-    throw new GraphQLError(message, { extensions: { code: 'QUERY_TOO_COMPLEX' } });
+    if (!(error instanceof GraphQLError)) throw error;
+    if (error.message.includes('tokens. Parsing aborted')) {
+      const message = `Expected at most ${maxTokens} lexical tokens.`;
+      throw new GraphQLError(message, { extensions: { code: 'QUERY_TOO_COMPLEX' } });
+    }
+    // Yoga adds this code only to errors of HTTP requests.
+    error.extensions['code'] = 'GRAPHQL_PARSE_FAILED' satisfies ErrorCode;
+    throw error;
   }
 }

@@ -1,7 +1,9 @@
 import { readFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { brotliCompress, constants, gzip } from 'node:zlib';
-import type { RequestHandler } from 'express';
+import type { Middleware } from '@grapevine/shared/http/bff-server.ts';
+import { clientHas, etagOf } from '@grapevine/shared/http/etag.ts';
+import { negotiator, preferredType } from './accepted-types.ts';
 
 /** The page contains all of its scripts and styles. The policy allows requests to this server only. */
 const policy = [
@@ -65,7 +67,7 @@ type Encoding = keyof typeof compressors;
  * Serves GraphiQL to browsers that open the GraphQL URL. The page is static and needs no token, but its requests do. It has nine megabytes,
  * mostly the editor, and two megabytes when compressed. Each encoding is created once, at the first request for it.
  */
-export function graphiqlPage(endpoint: string): RequestHandler {
+export function graphiqlPage(endpoint: string): Middleware {
   const pages = new Map<Encoding, Promise<Buffer>>();
   const pageIn = (encoding: Encoding): Promise<Buffer> => {
     const page = pages.get(encoding) ?? render(endpoint).then(compressors[encoding]);
@@ -73,12 +75,23 @@ export function graphiqlPage(endpoint: string): RequestHandler {
     return page;
   };
   return async (request, response, next) => {
-    if (request.method !== 'GET' || request.accepts(['json', 'html']) !== 'html') return next();
+    if (preferredType(request.headers.accept ?? '', ['application/json', 'text/html']) !== 'text/html') return next();
     // Browsers list gzip first and give all encodings the same weight.
-    const encoding = (['br', 'gzip'] as const).find((one) => request.acceptsEncodings([one]) === one) ?? 'identity';
-    response.set({ 'content-security-policy': policy, 'cache-control': 'no-cache', vary: 'accept, accept-encoding' });
-    if (encoding !== 'identity') response.set('content-encoding', encoding);
-    response.type('html').send(await pageIn(encoding));
+    const encoding =
+      (['br', 'gzip'] as const).find((one) => negotiator(request.headers).acceptsEncodings([one])) ?? 'identity';
+    const page = await pageIn(encoding);
+    const etag = etagOf(page);
+    const headers = {
+      etag,
+      'content-security-policy': policy,
+      'cache-control': 'no-cache',
+      vary: 'accept, accept-encoding',
+    };
+    if (clientHas(request, etag)) return void response.writeHead(304, headers).end();
+    if (encoding !== 'identity') response.setHeader('content-encoding', encoding);
+    response
+      .writeHead(200, { ...headers, 'content-type': 'text/html; charset=utf-8', 'content-length': page.length })
+      .end(page);
   };
 }
 

@@ -1,117 +1,55 @@
-import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { BffWebConfig } from '@grapevine/shared/config/schema.ts';
-import type { ExecutionResult } from 'graphql';
-import { createYoga, type Plugin } from 'graphql-yoga';
-import type { ResultType } from './accepted-types.ts';
-import { limitRules } from './document-limits.ts';
-import { parseWithin } from './documents.ts';
-import { contextOf, type GraphContext, type GraphSources, type VerifiedRequest } from './graph-context.ts';
-import { presentResult, type ReportFor } from './graphql-errors.ts';
-import { checkOperations, type OperationChecks } from './operation-checks.ts';
-import { eventStreamHeaders } from './result-response.ts';
-import { schema } from './schema/schema.ts';
-import { subscriberResults } from './subscriber-results.ts';
+import type { ServerResponse } from 'node:http';
+import type { Clock } from '@grapevine/shared/clock.ts';
+import { decodeToken, joinTokens } from '@grapevine/shared/contracts/consistency-token.ts';
+import { consistencyHeader, costHeader } from '@grapevine/shared/contracts/headers.ts';
+import type { Middleware } from '@grapevine/shared/http/bff-server.ts';
+import { closeSignal } from '@grapevine/shared/http/disconnect-signal.ts';
+import { requestIdOf } from '@grapevine/shared/http/problem-handler.ts';
+import { deadlineOf } from '@grapevine/shared/http/time-left.ts';
+import type { IdentityVerifier } from '@grapevine/shared/identity/identity.ts';
+import { verifyGateway } from '@grapevine/shared/identity/verify-gateway.ts';
+import { acceptedTypes, eventStream } from './accepted-types.ts';
+import type { HttpTransport } from './graph-context.ts';
+import type { Yoga } from './yoga.ts';
 
-export const graphqlPath = '/web/graphql';
-
-export interface EndpointOptions {
-  readonly sources: GraphSources;
-  readonly config: Pick<BffWebConfig, 'mode' | 'maxDepth' | 'maxAliases' | 'maxTokens' | 'slowReaderMs'>;
-  readonly checks: OperationChecks;
-  readonly reportFor: ReportFor;
-}
-
-/** A request with a verified caller and a chosen response type. */
-export interface NegotiatedRequest extends VerifiedRequest {
-  readonly resultType: ResultType;
-}
-
-/** Executes GraphQL requests of verified callers. */
-export type GraphQLHandler = (
-  request: IncomingMessage,
-  response: ServerResponse,
-  negotiated: NegotiatedRequest,
-) => Promise<void>;
-
-export function createGraphQLHandler(options: EndpointOptions): GraphQLHandler {
-  const { sources, config, checks, reportFor } = options;
-  const yoga = createYoga<NegotiatedRequest, GraphContext>({
-    schema,
-    graphqlEndpoint: graphqlPath,
-    // Node does not accept Yoga's own signal as an AbortSignal.
-    context: (verified) => contextOf(verified, sources),
-    plugins: [
-      limitTokens(config.maxTokens),
-      validateWithin(config),
-      checkOperations(checks),
-      followWithoutDeadline(sources),
-      presentResults(reportFor, config.slowReaderMs),
-      passUnbuffered(),
-    ],
-    // Errors are converted below. CORS is handled by the gateway, and health checks and pages by the server.
-    maskedErrors: false,
-    logging: false,
-    cors: false,
-    landingPage: false,
-    graphiql: false,
-    // The server has already read and parsed the body, within its limits.
-    multipart: false,
-    maxRequestBodySize: false,
-  });
-  return async (request, response, negotiated) => {
-    await yoga(request, response, negotiated);
+/** Verifies the caller of a GraphQL request, chooses the type of its result, and passes it to Yoga. */
+export function serveGraphQL(yoga: Yoga, verifier: IdentityVerifier, clock: Clock): Middleware {
+  const { handle } = yoga;
+  return (request, response) => {
+    const { headers } = request;
+    const identity = verifyGateway(verifier, request);
+    request.identity = identity;
+    const { resultType, hasStreams } = acceptedTypes(headers.accept);
+    // Yoga ignores weights, so it gets only the chosen types.
+    headers.accept = hasStreams && resultType !== eventStream ? `${resultType}, ${eventStream}` : resultType;
+    const isHead = request.method === 'HEAD';
+    // Yoga rejects HEAD. Node still omits the body of the response.
+    if (isHead) request.method = 'GET';
+    // Responses depend on the caller and can be outdated immediately.
+    response.setHeader('cache-control', 'no-store');
+    const signal = closeSignal(request.socket);
+    const transport: HttpTransport = {
+      caller: { identity, requestId: requestIdOf(request), deadlineMs: deadlineOf(request, clock), signal },
+      consistency: headers[consistencyHeader]?.toString(),
+      reportCost: (cost) => void response.setHeader(costHeader, String(cost)),
+      reportToken: tokenReporter(response),
+      hasStreams,
+      resultType,
+      isHead,
+    };
+    // Yoga responds to all errors itself.
+    void handle(request, response, { transport });
   };
 }
 
-function limitTokens(maxTokens: number): Plugin {
-  return {
-    onParse({ setParseFn }) {
-      setParseFn((source, options) => parseWithin(maxTokens, source, options));
-    },
-  };
-}
-
-function validateWithin(config: EndpointOptions['config']): Plugin {
-  const rules = limitRules(config);
-  return {
-    onValidate({ addValidationRule }) {
-      for (const rule of rules) addValidationRule(rule);
-    },
-  };
-}
-
-/** Removes the deadline for subscriptions: it applies only to the first byte of a response, but they call the cluster as long as they are open. */
-function followWithoutDeadline(sources: GraphSources): Plugin<GraphContext & VerifiedRequest> {
-  return {
-    onSubscribe({ context, extendContext }) {
-      extendContext(contextOf({ ...context, deadlineMs: undefined }, sources));
-    },
-  };
-}
-
-/** The last step for every response. */
-function presentResults(reportFor: ReportFor, slowReaderMs: number): Plugin<GraphContext, NegotiatedRequest> {
-  return {
-    onResultProcess({ result, setResult, serverContext }) {
-      if (Array.isArray(result)) return;
-      const { resultType, requestId } = serverContext;
-      const present = (one: ExecutionResult): ExecutionResult => presentResult(one, resultType, reportFor(requestId));
-      if (!(Symbol.asyncIterator in result)) return setResult(present(result));
-      const results = subscriberResults(result, { present, readTimeoutMs: slowReaderMs, cut: serverContext.cut });
-      // A stream would send nothing for HEAD, and would never end.
-      if (serverContext.headOnly === true) void results.return();
-      setResult(results);
-    },
-  };
-}
-
-function passUnbuffered(): Plugin {
-  return {
-    onResponse({ response }) {
-      if (!response.headers.get('content-type')?.startsWith('text/event-stream')) return;
-      // Yoga sets `none` to prevent compression, but RFC 9110 has no such coding. `no-transform` has the same purpose.
-      response.headers.delete('content-encoding');
-      for (const [name, value] of Object.entries(eventStreamHeaders)) response.headers.set(name, value);
-    },
+/**
+ * Returns a function that adds a token to the response, which must cover everything that the request's token covers. So a client that always sends
+ * its last token never reads an older state. The request's token is not added: it can name many logs that a node now names together.
+ */
+function tokenReporter(response: ServerResponse): (token: string) => void {
+  let earlier: string | undefined;
+  return (token) => {
+    earlier = joinTokens(token, earlier === undefined || earlier === token ? undefined : decodeToken(earlier));
+    if (!response.headersSent) response.setHeader(consistencyHeader, earlier);
   };
 }

@@ -1,13 +1,9 @@
 import type { ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
-import { Counter, Gauge, Histogram, type Registry } from 'prom-client';
-import type { OperationKind } from './operation-checks.ts';
-
-/** Seconds, from responses out of memory to the longest timeout of a publish. */
-const buckets = [0.002, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30];
+import type { OperationTypeNode } from 'graphql';
+import { Counter, Gauge, type Registry } from 'prom-client';
 
 /** The metrics of this service. */
 export class WebMetrics {
-  readonly #requests: Histogram<'method' | 'status'>;
   readonly #operations: Counter<'type'>;
   readonly #errors: Counter<'code'>;
   readonly #lookUps: Counter<'outcome'>;
@@ -20,13 +16,6 @@ export class WebMetrics {
       name: 'grapevine_kept_answers_total',
       help: 'Cacheable queries, by result: hit or miss.',
       labelNames: ['outcome'],
-      registers,
-    });
-    this.#requests = new Histogram({
-      name: 'grapevine_http_request_duration_seconds',
-      help: 'Time from the request line to the end of the response; for subscriptions, their whole duration.',
-      buckets,
-      labelNames: ['method', 'status'],
       registers,
     });
     this.#operations = new Counter({
@@ -43,7 +32,7 @@ export class WebMetrics {
     });
   }
 
-  countOperation(type: OperationKind): void {
+  countOperation(type: OperationTypeNode): void {
     this.#operations.inc({ type });
   }
 
@@ -51,11 +40,11 @@ export class WebMetrics {
     this.#errors.inc({ code });
   }
 
-  readonly countLookUp = (outcome: 'hit' | 'miss'): void => {
+  countLookUp(outcome: 'hit' | 'miss'): void {
     this.#lookUps.inc({ outcome });
-  };
+  }
 
-  showKeptAnswers(bytes: () => number): void {
+  showCacheSize(bytes: () => number): void {
     new Gauge({
       name: 'grapevine_kept_answers_bytes',
       help: 'Approximate memory of cached responses.',
@@ -64,10 +53,5 @@ export class WebMetrics {
         this.set(bytes());
       },
     });
-  }
-
-  /** Records the duration of a finished request. */
-  observeRequest(method: string, status: string, ms: number): void {
-    this.#requests.observe({ method, status }, ms / 1_000);
   }
 }

@@ -2,6 +2,8 @@ import { hash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { decodeText } from '@grapevine/shared/decode-text.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import type { GraphQLParams, Plugin } from 'graphql-yoga';
+import { LRUCache } from 'lru-cache';
 import { z } from 'zod';
 
 /** Number of documents that clients can register. */
@@ -13,8 +15,10 @@ const hashSchema = z.string().regex(/^[0-9a-f]{64}$/, 'expected a SHA-256 in 64 
 const fileSchema = z.record(hashSchema, z.string());
 const referenceSchema = z.looseObject({ version: z.literal(1), sha256Hash: hashSchema });
 
-/** A GraphQL request whose members are not validated yet. */
-export type GraphQLRequest = Readonly<Record<string, unknown>>;
+/** Adds the document to HTTP requests that name it by its hash. */
+export function usePersistedOperations(persisted: PersistedOperations): Plugin {
+  return { onParams: ({ params, setParams }) => setParams(persisted.resolve(params)) };
+}
 
 /**
  * Documents that clients identify by their SHA-256 instead of sending them. They come from a file, which is created when the clients are built,
@@ -24,7 +28,7 @@ export class PersistedOperations {
   readonly #fixed: ReadonlyMap<string, string>;
   readonly #fixedTexts: ReadonlySet<string>;
   readonly #only: boolean;
-  readonly #registered = new Map<string, string>();
+  readonly #registered = new LRUCache<string, string>({ max: maxRegistered });
 
   /** With `only`, no documents outside the file may be executed. Throws `CONFIG_INVALID` for an invalid file. */
   constructor({ file, only }: { readonly file?: string | undefined; readonly only: boolean }) {
@@ -34,12 +38,11 @@ export class PersistedOperations {
   }
 
   /**
-   * Returns `request` with the document for its hash. Throws `PERSISTED_QUERY_NOT_FOUND` for an unknown hash, `OPERATION_NOT_ALLOWED` for a
+   * Returns `request`, whose members need not be validated yet, with the document for its hash. Throws `PERSISTED_QUERY_NOT_FOUND` for an unknown hash, `OPERATION_NOT_ALLOWED` for a
    * document that is not in the file if only those are allowed, and `BAD_REQUEST` for a malformed hash or one that does not match the document.
    */
-  resolve(request: GraphQLRequest): GraphQLRequest {
-    const { extensions, ...plain } = request;
-    const named = isObject(extensions) ? extensions['persistedQuery'] : undefined;
+  resolve(request: GraphQLParams): GraphQLParams {
+    const named: unknown = request.extensions?.['persistedQuery'];
     if (named === undefined) return this.#allowed(request);
     const reference = referenceSchema.safeParse(named);
     if (!reference.success) {
@@ -48,10 +51,7 @@ export class PersistedOperations {
         'Expected persistedQuery to be {"version": 1, "sha256Hash": <64 hexadecimal digits>}.',
       );
     }
-    const { persistedQuery: _reference, ...others } = extensions as GraphQLRequest;
-    const query = this.#find(reference.data.sha256Hash, request['query']);
-    const rest = Object.keys(others).length === 0 ? {} : { extensions: others };
-    return this.#allowed({ ...plain, ...rest, query });
+    return this.#allowed({ ...request, query: this.#find(reference.data.sha256Hash, request.query) });
   }
 
   #find(sha256: string, sent: unknown): string {
@@ -64,15 +64,11 @@ export class PersistedOperations {
     if (hash('sha256', sent, 'hex') !== sha256) {
       throw new GrapevineError('BAD_REQUEST', 'The hash does not match the document in the request.');
     }
-    if (known === undefined && sent.length <= maxCharacters && !this.#only) {
-      const [oldest] = this.#registered.keys();
-      if (this.#registered.size >= maxRegistered && oldest !== undefined) this.#registered.delete(oldest);
-      this.#registered.set(sha256, sent);
-    }
+    if (known === undefined && sent.length <= maxCharacters && !this.#only) this.#registered.set(sha256, sent);
     return sent;
   }
 
-  #allowed(request: GraphQLRequest): GraphQLRequest {
+  #allowed(request: GraphQLParams): GraphQLParams {
     const { query } = request;
     if (!this.#only || typeof query !== 'string' || this.#fixedTexts.has(query)) return request;
     throw new GrapevineError(
@@ -93,8 +89,4 @@ function readDocuments(path: string): ReadonlyMap<string, string> {
     const why = error instanceof z.ZodError ? z.prettifyError(error) : (error as Error).message;
     throw new GrapevineError('CONFIG_INVALID', `Expected ${path} to be JSON of documents by their SHA-256; ${why}.`);
   }
-}
-
-function isObject(value: unknown): value is GraphQLRequest {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

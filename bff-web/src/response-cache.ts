@@ -1,13 +1,18 @@
 import type { TopicState } from '@grapevine/shared/cluster-client/topic-changes.ts';
-import { covers, type Vector } from '@grapevine/shared/contracts/consistency-token.ts';
-import type { PageSource } from './graph-context.ts';
+import { covers, decodeToken, type Vector } from '@grapevine/shared/contracts/consistency-token.ts';
+import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
+import { type DocumentNode, type ExecutionArgs, type ExecutionResult, getOperationAST } from 'graphql';
+import { isAsyncIterable, type Plugin } from 'graphql-yoga';
+import { LRUCache } from 'lru-cache';
+import type { GraphContext, PageSource } from './graph-context.ts';
+import type { WebMetrics } from './metrics.ts';
+import { standsWithTopics } from './operation-cost.ts';
 
-/** A cached response. */
 export interface CachedResponse {
-  readonly body: Buffer;
-  /** The token that covers the response, and its decoded form for comparisons. */
-  readonly sources: readonly PageSource[];
-  readonly states: readonly TopicState[];
+  /** The result without `extensions`, which differ between requests. */
+  readonly json: string;
+  /** The topics from which it was built, each with a token that covers it. */
+  readonly states: readonly (TopicState & PageSource)[];
 }
 
 /** Whether a topic is unchanged. */
@@ -18,62 +23,99 @@ export interface Standing {
 /** Memory for all cached responses, in bytes: enough for the pages of thousands of users. */
 const maxBytes = 32 * 1024 * 1024;
 /** Largest response to cache: a page of 100 large messages should not replace a hundred small pages. */
-const maxAnswerBytes = 256 * 1024;
+const maxResponseBytes = 512 * 1024;
 /** Approximate memory of a cached response in addition to its body and key. */
 const overheadBytes = 1_000;
-/** The same for each origin of a page, in its token and its vector. */
+/** Approximate memory of each origin of a page, in its token and its vector. */
 const originBytes = 150;
 
 /** Caches responses until one of the topics changes from which they were built. The least recently used ones are evicted first. */
 export class ResponseCache {
   readonly #standing: Standing;
-  /** Ordered by last use, the most recent one last. */
-  readonly #answers = new Map<string, CachedResponse>();
-  #bytes = 0;
+  readonly #responses = new LRUCache<string, CachedResponse>({
+    maxSize: maxBytes,
+    maxEntrySize: maxResponseBytes,
+    sizeCalculation: bytesOf,
+  });
 
   constructor(standing: Standing) {
     this.#standing = standing;
   }
 
   get bytes(): number {
-    return this.#bytes;
+    return this.#responses.calculatedSize;
   }
 
   /** Returns the response, if it is still valid and covers `atLeast`. */
   get(key: string, atLeast: Vector | undefined): CachedResponse | undefined {
-    const kept = this.#answers.get(key);
-    if (kept === undefined || !kept.states.every((state) => this.#standing.stands(state))) return undefined;
-    if (atLeast !== undefined && !kept.states.every(({ vector }) => covers(vector, atLeast))) return undefined;
-    this.#answers.delete(key);
-    this.#answers.set(key, kept);
-    return kept;
+    const cached = this.#responses.get(key);
+    const isValid = (state: TopicState): boolean =>
+      this.#standing.stands(state) && (atLeast === undefined || covers(state.vector, atLeast));
+    return cached?.states.every(isValid) ? cached : undefined;
   }
 
-  keep(key: string, answer: CachedResponse): void {
-    this.#drop(key);
-    const bytes = weigh(key, answer);
-    if (bytes > maxAnswerBytes) return;
-    // A small buffer is a part of Node's shared pool, and would keep all of it in memory.
-    const body = Buffer.allocUnsafeSlow(answer.body.length);
-    answer.body.copy(body);
-    this.#answers.set(key, { ...answer, body });
-    this.#bytes += bytes;
-    for (const oldest of this.#answers.keys()) {
-      if (this.#bytes <= maxBytes) break;
-      this.#drop(oldest);
-    }
-  }
-
-  #drop(key: string): void {
-    const before = this.#answers.get(key);
-    if (before === undefined) return;
-    this.#answers.delete(key);
-    this.#bytes -= weigh(key, before);
+  keep(key: string, response: CachedResponse): void {
+    this.#responses.set(key, response);
   }
 }
 
-function weigh(key: string, { body, states }: CachedResponse): number {
+function bytesOf({ json, states }: CachedResponse, key: string): number {
   const origins = states.reduce((sum, { vector }) => sum + vector.size, 0);
   // Text takes up to two bytes per character.
-  return 2 * key.length + body.length + origins * originBytes + overheadBytes;
+  return 2 * (key.length + json.length) + origins * originBytes + overheadBytes;
+}
+
+/** Serves queries that depend only on topics from `cache`. List it after the operation checks, so that they apply to cached responses too. */
+export function useResponseCache(cache: ResponseCache, metrics: WebMetrics): Plugin<GraphContext> {
+  metrics.showCacheSize(() => cache.bytes);
+  return {
+    onExecute({ args, context, extendContext, setResultAndStopExecution }) {
+      if (!isCacheable(args)) return undefined;
+      const { caller, consistency, params, reportPage } = context;
+      // Callers that may read the same topics get the same response.
+      const access = topicAccess(caller.identity, 'messages:read').key;
+      const key = access + JSON.stringify([params.query, params.operationName, params.variables]);
+      const cached = cache.get(key, consistency === undefined ? undefined : decodeToken(consistency));
+      metrics.countLookUp(cached === undefined ? 'miss' : 'hit');
+      if (cached !== undefined) {
+        for (const state of cached.states) reportPage(state);
+        return setResultAndStopExecution(serializedAs(cached.json, {}));
+      }
+      const { writes } = context.cluster;
+      const states: (TopicState & PageSource)[] = [];
+      extendContext({
+        reportPage(page) {
+          reportPage(page);
+          states.push({ ...page, vector: decodeToken(page.token), writes });
+        },
+      });
+      return {
+        onExecuteDone({ result, setResult }) {
+          if (isAsyncIterable(result) || result.errors !== undefined) return;
+          const json = JSON.stringify({ data: result.data });
+          cache.keep(key, { json, states });
+          setResult(serializedAs(json, result));
+        },
+      };
+    },
+  };
+}
+
+const cacheable = new WeakMap<DocumentNode, boolean>();
+
+function isCacheable({ schema, document, operationName }: ExecutionArgs): boolean {
+  if (getOperationAST(document, operationName)?.operation !== 'query') return false;
+  return cacheable.getOrInsertComputed(document, () => standsWithTopics(schema, document));
+}
+
+/** Returns a result that Yoga sends as `json`, with the `extensions` that other plugins give it, instead of serializing its data again. */
+function serializedAs(
+  json: string,
+  result: ExecutionResult,
+): ExecutionResult & { stringify(result: ExecutionResult): string } {
+  return {
+    ...result,
+    stringify: ({ extensions }) =>
+      extensions === undefined ? json : `${json.slice(0, -1)},"extensions":${JSON.stringify(extensions)}}`,
+  };
 }

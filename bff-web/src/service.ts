@@ -5,15 +5,14 @@ import type { Logger } from 'pino';
 import { FigureRing } from './history/figures.ts';
 import { GatewayMetrics } from './history/gateway-metrics.ts';
 import { Sampler } from './history/sampler.ts';
-import { WebMetrics } from './metrics.ts';
 import { startWebServer } from './server.ts';
 
 export const serviceName = 'bff-web';
 
 /** Starts the service. Throws `CONFIG_INVALID` for unusable key files and `PORT_TAKEN` if the port is in use. */
-export async function startWebService(config: Config, log: Logger): Promise<StartedService> {
+export async function startWebService(config: Config, logger: Logger): Promise<StartedService> {
   await using opened = new AsyncDisposableStack();
-  const bff = opened.use(await openBff(serviceName, 'bffWeb', config, log));
+  const bff = opened.use(await openBff(serviceName, 'bffWeb', config, logger));
   const { cluster, clock } = bff;
   const changes = cluster.followChanges();
   opened.defer(() => changes.stop());
@@ -21,8 +20,7 @@ export async function startWebService(config: Config, log: Logger): Promise<Star
   const gateways = new GatewayMetrics([config.bffWeb.gatewayMetrics ?? []].flat(), clock);
   const sampler = new Sampler({ cluster, gateways, clock, ring: figures });
   opened.defer(() => sampler.stop());
-  const metrics = new WebMetrics(bff.registry);
-  const server = { ...bff, figures, gateways, changes, log, metrics, config: config.bffWeb };
+  const server = { ...bff, figures, gateways, changes, logger, config: config.bffWeb };
   const http = await startWebServer(server, serviceName);
   opened.defer(() => http.stop());
   const running = opened.move();

@@ -9,15 +9,15 @@ import { verifyGateway } from '@grapevine/shared/identity/verify-gateway.ts';
 import { CloseCode, handleProtocols, makeServer } from 'graphql-ws';
 import type { Logger } from 'pino';
 import { type WebSocket, WebSocketServer } from 'ws';
-import { graphqlPath } from './graphql-endpoint.ts';
-import { graphQLErrorOf } from './graphql-errors.ts';
-import type { Subscriptions } from './subscriptions.ts';
+import { graphQLErrorOf, presentErrors } from './graphql-errors.ts';
+import { type StartedSubscription, type SubscriptionParts, startSubscription } from './subscriptions.ts';
+import { graphqlPath } from './yoga.ts';
 
 export interface WebSocketOptions {
-  readonly subscriptions: Subscriptions;
+  readonly subscriptions: SubscriptionParts;
   readonly verifier: IdentityVerifier;
   readonly clock: Clock;
-  readonly log: Logger;
+  readonly logger: Logger;
   readonly config: Pick<BffWebConfig, 'maxRequestBytes'>;
 }
 
@@ -74,11 +74,12 @@ export class WebSockets {
         const { identity, requestId, socket } = extra;
         // The library has already counted this subscription.
         if (Object.keys(open).length > maxSubscriptions) return [graphQLErrorOf(tooMany())];
-        return subscriptions.prepare(params, { identity, requestId, cut: () => socket.terminate() });
+        return startSubscription(subscriptions, params, { identity, requestId, cut: () => socket.terminate() });
       },
-      subscribe: (args) => subscriptions.start(args),
+      // The library passes on what `onSubscribe` has returned.
+      subscribe: (args) => (args as StartedSubscription).results,
       onError: ({ extra }, _id, _params, errors) =>
-        subscriptions.present({ errors }, extra.requestId).errors?.map((error) => error.toJSON()),
+        presentErrors({ errors }, subscriptions.reportFor(extra.requestId)).errors?.map((error) => error.toJSON()),
     });
     this.#pings = setInterval(() => this.#ping(), pingMs);
   }
@@ -115,7 +116,7 @@ export class WebSockets {
 
   #open(connection: Connection): void {
     const { socket, requestId } = connection;
-    const { log, clock } = this.#options;
+    const { logger, clock } = this.#options;
     const budget = new MessageBudget(clock);
     // After invalid frames, the library closes the connection with the right code.
     socket.on('error', () => undefined);
@@ -130,7 +131,7 @@ export class WebSockets {
           socket.on('message', (data) => {
             if (!budget.take()) return socket.close(tryAgainLater, `Expected ${messagesPerSecond} messages a second.`);
             take(String(data)).catch((error: unknown) => {
-              log.error({ err: error, requestId }, 'a WebSocket message failed');
+              logger.error({ err: error, requestId }, 'a WebSocket message failed');
               socket.close(CloseCode.InternalServerError, 'Internal server error');
             });
           });
@@ -140,7 +141,7 @@ export class WebSockets {
     );
     socket.once('close', (code, reason) => {
       closed(code, String(reason)).catch((error: unknown) =>
-        log.error({ err: error, requestId }, 'a WebSocket failed'),
+        logger.error({ err: error, requestId }, 'a WebSocket failed'),
       );
     });
   }

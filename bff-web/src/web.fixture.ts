@@ -13,11 +13,10 @@ import { createLogger } from '@grapevine/shared/logging.ts';
 import { createMetrics } from '@grapevine/shared/metrics.ts';
 import { SeededRandom } from '@grapevine/shared/random.ts';
 import { type FakeCluster, startFakeCluster } from '@grapevine/test/fixtures/fake-node.ts';
-import { graphqlPath } from './graphql-endpoint.ts';
 import { FigureRing } from './history/figures.ts';
 import { GatewayMetrics } from './history/gateway-metrics.ts';
-import { WebMetrics } from './metrics.ts';
 import { startWebServer } from './server.ts';
+import { graphqlPath } from './yoga.ts';
 
 const edgeKeys = fixedKey(new Uint8Array(32).fill(1));
 const nodeKeys = fixedKey(new Uint8Array(32).fill(2));
@@ -60,7 +59,6 @@ export async function startWeb(
   const cluster = await startFakeCluster(nodes, nodeKeys);
   const logged: Record<string, unknown>[] = [];
   const registry = createMetrics('bff-web', 'test');
-  const metrics = new WebMetrics(registry);
   const client = new ClusterClient({
     name: 'bff-web',
     seeds: config.seeds ?? cluster.seeds,
@@ -83,9 +81,8 @@ export async function startWeb(
       changes,
       verifier: new IdentityVerifier(edgeKeys, 'bff', systemClock),
       clock: systemClock,
-      log: createLogger({ name: 'bff-web', level: 'info', destination }),
+      logger: createLogger({ name: 'bff-web', level: 'info', destination }),
       registry,
-      metrics,
       config: { ...configSchema.parse({}).bffWeb, port: 0, ...config },
     },
     'bff-web',

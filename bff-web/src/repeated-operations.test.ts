@@ -128,7 +128,7 @@ test('nothing is cached while no node reports changes', async () => {
   }
 });
 
-test('the fast path returns the same responses as the normal one', async () => {
+test('a repeated operation gets the same response when it is compiled or cached', async () => {
   await publish('alike', 'grüße');
   const asked: readonly (readonly [string, Record<string, unknown>?])[] = [
     ['{ __typename }'],
@@ -153,39 +153,55 @@ test('the fast path returns the same responses as the normal one', async () => {
       'mutation { publish(input: { topic: "alike", body: "x", acks: 1 }) { heldBy idMayChange message { body createdBy: author key } } }',
     ],
   ];
-  const accepts = [
-    '*/*',
-    'application/json',
-    'application/graphql-response+json',
-    'application/graphql-response+json, application/json;q=0.9',
-    'application/json, multipart/mixed',
-    'application/json; charset=utf-8',
-    'text/event-stream, application/json',
-  ];
+  const accepts = ['application/json', 'application/graphql-response+json'];
   for (const [query, variables] of asked) {
-    for (const accept of accepts) {
+    for (const [i, accept] of accepts.entries()) {
       const headers = { 'content-type': 'application/json', accept, ...web.identity() };
-      // A member that means nothing to the server sends a request the long way.
-      const bodies = [
-        { query, variables },
-        { query, variables, extensions: {} },
-      ];
-      const [short, long] = await Promise.all(
-        bodies.map(async (body) => {
-          const response = await web.request({ method: 'POST', headers, body: JSON.stringify(body) });
-          const { status } = response;
-          const kept = ['content-type', 'grapevine-cost', 'cache-control', 'allow'].map((name) =>
-            response.headers.get(name),
-          );
-          return { status, kept, body: await response.json() };
-        }),
-      );
-      assert.deepEqual(short, long, `${query} ${accept}`);
+      const responses: unknown[] = [];
+      // The comment makes it a new document. An unused variable makes it miss the cache, until the last request.
+      for (const unused of [1, 2, 3, 3]) {
+        const body = JSON.stringify({ query: `${query} # ${i}`, variables: { ...variables, unused } });
+        const response = await web.request({ method: 'POST', headers, body });
+        const kept = ['content-type', 'grapevine-cost', 'cache-control', 'allow'].map((name) =>
+          response.headers.get(name),
+        );
+        responses.push({ status: response.status, kept, body: await response.json() });
+      }
+      for (const response of responses) assert.deepEqual(response, responses[0], `${query} ${accept}`);
     }
   }
 });
 
-test('both paths return the same error for an overloaded cluster', async () => {
+test('the cache serves every form of a request, and adds the cost only for clients that ask for it', async () => {
+  await publish('forms', 'x');
+  const request = { query: page, variables: { topic: 'forms' } };
+  const send = (body: object, headers: Record<string, string> = {}): Promise<Response> =>
+    web.request({
+      method: 'POST',
+      headers: { 'content-type': 'application/json', ...web.identity(), ...headers },
+      body: JSON.stringify({ ...request, ...body }),
+    });
+  const withCost = await until(async () => {
+    const before = pageCalls();
+    const result = await (await send({ extensions: { cost: true } })).json();
+    return pageCalls() === before && result;
+  });
+  assert.deepEqual(Object.keys(withCost), ['data', 'extensions']);
+  const before = pageCalls();
+  const query = `?${new URLSearchParams({ query: page, variables: JSON.stringify(request.variables), from: 'x' })}/health`;
+  for (const response of [
+    await send({ extensions: { clientLibrary: { name: '@apollo/client' } } }),
+    await send({}, { 'content-type': 'Application/JSON; charset=utf-8' }),
+    await web.request({ headers: web.identity(), query }),
+  ]) {
+    assert.deepEqual(await response.json(), { data: withCost.data });
+  }
+  const events = await (await send({}, { accept: 'text/event-stream' })).text();
+  assert.ok(events.includes(`data: ${JSON.stringify({ data: withCost.data })}\n`), events);
+  assert.equal(pageCalls(), before);
+});
+
+test('a compiled query returns the error of an overloaded cluster', async () => {
   for (const node of web.cluster.nodes)
     node.failure = new GrapevineError('OVERLOADED', 'Full.', { retryAfterSeconds: 7 });
   try {
