@@ -1,11 +1,11 @@
+import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import type { WatchedResponse } from './http-exchange.ts';
 
 /**
  * Returns a signal that is aborted if the connection closes before the response is complete. Afterwards nothing needs the signal any more, and
  * aborting it would take longer than parsing a small request.
  */
-export function disconnectSignal(response: WatchedResponse): AbortSignal {
+export function disconnectSignal(response: ServerResponse): AbortSignal {
   const disconnected = new AbortController();
   response.once('close', () => {
     if (!response.writableFinished) disconnected.abort();

@@ -1,7 +1,7 @@
+import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Logger } from 'pino';
 import type { Clock } from '../clock.ts';
 import { loggedMs, loggedPath } from '../logging.ts';
-import type { HttpRequest, WatchedResponse } from './http-exchange.ts';
 import { requestIdOf } from './problem-handler.ts';
 
 /** Logs one line for every finished request. */
@@ -20,8 +20,8 @@ export class RequestLog {
    * principal, if it is known.
    */
   watch(
-    request: HttpRequest,
-    response: WatchedResponse,
+    request: IncomingMessage,
+    response: ServerResponse,
     over: (status: string, ms: number) => string | undefined,
   ): void {
     const startedMs = this.#clock.monotonicMs();
