@@ -1,9 +1,9 @@
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import type { OpenCredentials } from './auth/open-credentials.ts';
 import type { ResponseCache } from './cache/response-cache.ts';
+import type { EdgeApp } from './edge-app.ts';
 import type { RateStatus } from './limits/rate-limiter.ts';
 import type { LoadLimits } from './load/load-limits.ts';
-import type { Step } from './request-context.ts';
 import type { RouteTable } from './routes/route-table.ts';
 import type { UpstreamPool } from './upstreams/upstream-pool.ts';
 
@@ -15,8 +15,6 @@ export interface GenerationParts {
   readonly rates: () => readonly RateStatus[];
   readonly load: LoadLimits;
   readonly cache: ResponseCache;
-  /** Each request passes them in this order. */
-  readonly steps: readonly Step[];
   readonly credentials: Pick<OpenCredentials, 'reload' | 'staleSources'>;
 }
 
@@ -26,25 +24,27 @@ export interface GenerationParts {
  */
 export class Generation {
   readonly parts: GenerationParts;
+  readonly #app: EdgeApp;
   readonly #resources: Disposable;
   #openRequests = 0;
   #retired = false;
 
-  constructor(parts: GenerationParts, resources: Disposable) {
+  constructor(parts: GenerationParts, app: EdgeApp, resources: Disposable) {
     this.parts = parts;
+    this.#app = app;
     this.#resources = resources;
   }
 
-  /** A request starts in this generation. */
-  enter(): void {
+  readonly handle: EdgeApp = (request, response) => {
     this.#openRequests++;
-  }
+    request.context.onFinished.push(this.#leave);
+    this.#app(request, response);
+  };
 
-  /** A request that started in this generation has finished. */
-  leave(): void {
+  readonly #leave = (): void => {
     this.#openRequests--;
     this.#disposeWhenUnused();
-  }
+  };
 
   /** No further request starts in this generation. */
   retire(): void {

@@ -21,16 +21,6 @@ export class Http1Request extends IncomingMessage implements EdgeRequest {
 }
 
 export class Http1Response extends ServerResponse<Http1Request> implements EdgeResponse {
-  /** Responses that end in this turn of the event loop. A connection has at most one. */
-  static #due: { readonly response: Http1Response; readonly body: string }[] = [];
-
-  /** Ends the responses whose `endSoon` was called. */
-  static endDue(): void {
-    const due = Http1Response.#due;
-    Http1Response.#due = [];
-    for (const { response, body } of due) response.end(body, 'latin1');
-  }
-
   constructor(request: Http1Request) {
     super(request);
     // Emitted once. `once` would allocate an extra function for every response.
@@ -62,11 +52,6 @@ export class Http1Response extends ServerResponse<Http1Request> implements EdgeR
     const { httpVersion, socket } = this.req;
     if (httpVersion === '1.0' && !(socket instanceof TLSSocket) && !socket.destroyed) socket.resetAndDestroy();
     return super.destroy(error);
-  }
-
-  /** Writing the responses of one turn together takes less time than writing each between other work. */
-  endSoon(body: string): void {
-    if (Http1Response.#due.push({ response: this, body }) === 1) setImmediate(Http1Response.endDue);
   }
 
   endWithTrailers(): void {

@@ -3,7 +3,7 @@ import type { Duplex } from 'node:stream';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { problemHeaders, problemOf } from '@grapevine/shared/errors/problem.ts';
 import type { Logger } from 'pino';
-import { type Http1Request, Http1Response } from './http1-exchange.ts';
+import type { Http1Request, Http1Response } from './http1-exchange.ts';
 import { lingeringClose } from './linger.ts';
 import { notEncoded } from './routes/request-target.ts';
 import type { Pipelining } from './steps/pipelining.ts';
@@ -27,8 +27,6 @@ export function handleProtocolErrors(server: EdgeServer, pipelining: Pipelining,
     // The parser reports another error for every byte that arrives while the response is being sent.
     if (refused.has(socket)) return;
     refused.add(socket);
-    // The request before the error may have its response already.
-    Http1Response.endDue();
     // The client has only gone away.
     if (error.code === 'ECONNRESET') return void socket.destroy();
     const problem = errorFor(error);

@@ -3,7 +3,7 @@ import { connect } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { type RawResponse, sendRaw, statuses } from './testing/raw-connection.ts';
-import { engines, type RunningGateway, startRunningGateway } from './testing/running-gateway.ts';
+import { type RunningGateway, startRunningGateway } from './testing/running-gateway.ts';
 
 let gateway: RunningGateway;
 let authorized: string;
@@ -94,6 +94,14 @@ describe('ambiguous requests are rejected', () => {
       refused(`GET ${target} HTTP/1.1\r\n${authorized}${close}\r\n`, 400));
   }
 
+  test('a target that Express cannot parse passes the steps too', async () => {
+    for (const [index, target] of ['http://[x/', 'http://a:b:c/', 'http://'].entries()) {
+      const id = `unparsed-${index}`;
+      await refused(`GET ${target} HTTP/1.1\r\n${authorized}X-Request-Id: ${id}\r\nConnection: close\r\n\r\n`, 400);
+      await until('it is logged', () => gateway.logs.some((line) => line['requestId'] === id));
+    }
+  });
+
   test('a URL that is not encoded gets an error that says so', async () => {
     for (const target of ['/web/é', '/web/x?name=é', '/web/a b', '/web/x?name=a b']) {
       const { text } = await send(`GET ${target} HTTP/1.1`, authorized + close);
@@ -161,17 +169,15 @@ describe('syntax and size', () => {
     assert.deepEqual(statuses(text), [413, 200]);
   });
 
-  for (const engine of engines) {
-    test(`a chunked body that is too large is not forwarded as an empty one over a new connection, by ${engine}`, async () => {
-      const fresh = await startRunningGateway({ maxBodyBytes: 1_024 }, engine);
-      const bearer = `Authorization: Bearer ${await fresh.token()}\r\n`;
-      const body = `7d0\r\n${'x'.repeat(2_000)}\r\n0\r\n\r\n`;
-      const bytes = `POST /web/x HTTP/1.1\r\nHost: a\r\n${bearer}${close}Transfer-Encoding: chunked\r\n\r\n${body}`;
-      assert.deepEqual(statuses((await sendRaw(fresh.port, bytes)).text), [413]);
-      assert.deepEqual(fresh.web.received, []);
-      await fresh.stop();
-    });
-  }
+  test('a chunked body that is too large is not forwarded as an empty one over a new connection', async () => {
+    const fresh = await startRunningGateway({ maxBodyBytes: 1_024 });
+    const bearer = `Authorization: Bearer ${await fresh.token()}\r\n`;
+    const body = `7d0\r\n${'x'.repeat(2_000)}\r\n0\r\n\r\n`;
+    const bytes = `POST /web/x HTTP/1.1\r\nHost: a\r\n${bearer}${close}Transfer-Encoding: chunked\r\n\r\n${body}`;
+    assert.deepEqual(statuses((await sendRaw(fresh.port, bytes)).text), [413]);
+    assert.deepEqual(fresh.web.received, []);
+    await fresh.stop();
+  });
 
   test('a body of exactly the limit passes, with a length and chunked', async () => {
     const body = 'x'.repeat(1_024);

@@ -58,9 +58,7 @@ export class RequestContext {
    * one for each.
    */
   readonly onFinished: (() => void)[] = [];
-  /** The generation in which the request started. It must be told when the request has finished. */
-  generation: { leave(): void } | undefined = undefined;
-  /** Whether the response was sent or its connection has closed. No further step runs then. */
+  /** Whether the response was sent or its connection has closed. */
   finished = false;
   /** Status of a call by gRPC, whose HTTP status is always 200. */
   grpcStatus: string | undefined = undefined;
@@ -71,7 +69,6 @@ export class RequestContext {
   finish(): void {
     this.finished = true;
     for (const run of this.onFinished) run();
-    this.generation?.leave();
   }
 
   /** Marks the response as a stream, or the request as a long poll, that `endStream` ends. The caller's credential is checked until it has ended. */
@@ -97,7 +94,7 @@ export interface EdgeRequest {
   readonly httpVersion: string;
   readonly method: string;
   /** Path and query, as the client sent them. */
-  readonly url: string;
+  url: string;
   /** By name in lower case. The authority of an HTTP/2 request is its `host`. */
   readonly headers: IncomingHttpHeaders;
   /** Alternating names and values of all header lines. */
@@ -131,9 +128,7 @@ export interface EdgeResponse {
   flushHeaders(): void;
   /** Returns false if the client reads more slowly; `drain` follows. */
   write(chunk: Buffer): boolean;
-  end(body?: string | Buffer, encoding?: BufferEncoding): unknown;
-  /** Ends the response in this turn of the event loop, together with others. `body` has one character for each byte. */
-  endSoon(body: string): void;
+  end(body?: string | Buffer): unknown;
   /** Ends the response. `trailers` alternate between names and values; only clients of HTTP/2 get them. */
   endWithTrailers(trailers: string[]): void;
   /** Breaks off the response. */
@@ -143,7 +138,7 @@ export interface EdgeResponse {
 }
 
 /**
- * Handles one aspect of a request: it calls `next`, sends a response, or throws the error for the client. `server.ts`
- * lists all steps.
+ * Express middleware for one aspect of a request: it calls `next`, sends a response, or throws the error for the client. A step that has
+ * waited calls `next` only if the request is not `finished`: what later steps count would never be released. `server.ts` lists all steps.
  */
 export type Step = (request: EdgeRequest, response: EdgeResponse, next: () => void) => void | Promise<void>;

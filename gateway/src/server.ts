@@ -16,7 +16,7 @@ import { StreamWatch } from './auth/stream-watch.ts';
 import { TokenVerifier } from './auth/token-verifier.ts';
 import type { NotifyWorkers } from './cache/replication.ts';
 import { ResponseCache } from './cache/response-cache.ts';
-import { createEdgeApp } from './edge-app.ts';
+import { createEdgeApp, type EdgeApp } from './edge-app.ts';
 import { createEdgeServer, setRequestTimeouts } from './edge-server.ts';
 import {
   exposeCache,
@@ -36,7 +36,6 @@ import { LoadLimits } from './load/load-limits.ts';
 import { handleProtocolErrors } from './protocol-errors.ts';
 import { readinessOf } from './readiness.ts';
 import { RefCountedMap } from './ref-counted.ts';
-import type { Step } from './request-context.ts';
 import type { Route } from './routes/route.ts';
 import { RouteTable } from './routes/route-table.ts';
 import { accessLog } from './steps/access-log.ts';
@@ -129,9 +128,8 @@ export async function startGateway(dependencies: GatewayDependencies): Promise<G
   exposeCredentials(metrics, () => current.parts.credentials.staleSources());
   exposeCache(metrics, () => current.parts.cache.status());
 
-  const onError = problemSender(log);
-  const app = createEdgeApp(() => current, onError);
-  const http2 = config.http2 ? new Http2Connections(app, onError, config) : undefined;
+  const app: EdgeApp = (request, response) => current.handle(request, response);
+  const http2 = config.http2 ? new Http2Connections(app, problemSender(log), config) : undefined;
   const server = createEdgeServer(app, config, certificates.edge, http2);
   const graceMs = Math.min(idleGraceMs, config.drainMs / 2);
   handleUpgrades(server, pipelining, app);
@@ -295,7 +293,7 @@ async function openGeneration(
     shared.loads.acquire(JSON.stringify(config.load), () => new LoadLimits(config.load)),
   ).value;
 
-  const steps: readonly (Step | undefined)[] = [
+  const steps = [
     shared.pipelining.step,
     shared.drain.step,
     health(config.healthPath, () => (shared.drain.draining ? { status: 'draining' } : readinessOf(upstreams.status()))),
@@ -320,10 +318,9 @@ async function openGeneration(
     limitRoute(byRoute),
     cacheResponses(cache, forwarder, clock),
     forward(forwarder, clock),
-  ];
-  const usedSteps = steps.filter((step) => step !== undefined);
-  const parts = { config, routes, upstreams, rates, load, cache, steps: usedSteps, credentials };
-  return new Generation(parts, resources.move());
+  ].filter((step) => step !== undefined);
+  const parts = { config, routes, upstreams, rates, load, cache, credentials };
+  return new Generation(parts, createEdgeApp(steps, problemSender(log)), resources.move());
 }
 
 /** Returns the limiters of routes that have their own rate. */

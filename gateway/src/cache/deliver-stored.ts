@@ -1,4 +1,3 @@
-import { oneWriteBytes } from '@grapevine/shared/http/one-write.ts';
 import type { EdgeRequest, EdgeResponse } from '../request-context.ts';
 import type { Route } from '../routes/route.ts';
 import { returnedHeaders } from '../upstreams/forwarded-headers.ts';
@@ -13,8 +12,6 @@ interface PreparedResponse {
   /** Those of `headers` that a 304 has. */
   readonly ofNotModified: readonly string[];
   readonly names: ReadonlySet<string>;
-  /** A short body as text, one character for each byte, so that head and body need only one write. */
-  readonly text: string | undefined;
 }
 
 const preparedResponses = new WeakMap<StoredResponse, PreparedResponse>();
@@ -53,9 +50,7 @@ export function deliverStored(
   list.push('cache-status', previous === undefined ? cacheStatus : `${String(previous)}, ${cacheStatus}`);
   if (!notModified && stored.status !== 204) list.push('content-length', String(stored.body.length));
   response.writeHead(notModified ? 304 : stored.status, list);
-  if (notModified || method === 'HEAD') response.endSoon('');
-  else if (prepared.text === undefined) response.end(stored.body);
-  else response.endSoon(prepared.text);
+  response.end(notModified || method === 'HEAD' || stored.body.length === 0 ? undefined : stored.body);
 }
 
 function prepare(stored: StoredResponse, route: Route): PreparedResponse {
@@ -71,7 +66,6 @@ function prepare(stored: StoredResponse, route: Route): PreparedResponse {
     headers,
     ofNotModified: withoutNames(headers, (name) => !notModifiedNames.has(name)),
     names,
-    text: stored.body.length <= oneWriteBytes ? stored.body.toString('latin1') : undefined,
   };
   preparedResponses.set(stored, fresh);
   return fresh;

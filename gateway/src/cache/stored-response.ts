@@ -1,5 +1,4 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import { oneWriteBytes } from '@grapevine/shared/http/one-write.ts';
 import { ListEntry } from '../linked-list.ts';
 import type { Selection } from './vary.ts';
 
@@ -69,9 +68,8 @@ export class StoredResponse extends ListEntry {
     this.body = parts.body;
     this.policy = parts.policy;
     this.storedMs = parts.storedMs;
-    // `deliverStored` keeps a second copy of the headers, and of a short body.
-    const bodyBytes = parts.body.length * (parts.body.length <= oneWriteBytes ? 2 : 1);
-    this.bytes = overheadBytes + bodyBytes + parts.key.uri.length + 2 * headerBytes(parts.headers);
+    // `deliverStored` keeps a second copy of the headers.
+    this.bytes = overheadBytes + parts.body.length + parts.key.uri.length + 2 * headerBytes(parts.headers);
   }
 
   /** Its current age in seconds (RFC 9111 section 4.2.3). */

@@ -14,7 +14,7 @@ export class Http2Request implements EdgeRequest {
   readonly context = new RequestContext();
   readonly httpVersion = '2.0';
   readonly method: string;
-  readonly url: string;
+  url: string;
   readonly headers: IncomingHttpHeaders = {};
   readonly socket: Socket;
   readonly #stream: ServerHttp2Stream;
@@ -129,29 +129,24 @@ export class Http2Response implements EdgeResponse {
     return this.#stream.write(chunk);
   }
 
-  end(body?: string | Buffer, encoding: BufferEncoding = 'utf8'): void {
+  end(body?: string | Buffer): void {
     this.hasEnded = true;
     if (this.closed) return;
     const stream = this.#stream;
     if (!stream.headersSent) stream.respond(this.#head, { endStream: body === undefined });
     // Node itself ends responses that have no body, for example to HEAD.
     if (!stream.writableEnded) {
-      if (body !== undefined) this.bytesWritten += Buffer.byteLength(body, encoding);
+      if (body !== undefined) this.bytesWritten += Buffer.byteLength(body);
       if (body === undefined || stream.endAfterHeaders || stream.readableEnded) {
-        stream.end(body, encoding);
+        stream.end(body);
       } else {
         // Node's own client leaks the rest of an upload whose response ends first, until its connection is unusable.
-        stream.write(body, encoding);
+        stream.write(body);
         afterUpload(stream, () => stream.end());
       }
     }
     // Discards the rest of the request. Resetting the stream could also cancel parts of the response that wait to be sent.
     stream.resume();
-  }
-
-  /** The session gathers its writes by itself. */
-  endSoon(body: string): void {
-    this.end(body === '' ? undefined : body, 'latin1');
   }
 
   endWithTrailers(trailers: string[]): void {

@@ -11,7 +11,6 @@ import type { Step } from '../request-context.ts';
 
 /** Precedes a token (RFC 6750 section 2.1). Schemes are case-insensitive (RFC 9110 section 11.1). */
 const bearerPattern = /^bearer +/i;
-const usualScheme = 'Bearer ';
 const apiKeyPattern = /^apikey +(\S+)$/i;
 const apiKeyHeader = 'x-api-key';
 
@@ -29,7 +28,7 @@ export function authenticate(tokens: TokenVerifier, apiKeys: ApiKeyVerifier, str
     };
     const accept = (identity: Identity): void => {
       context.identity = identity;
-      next();
+      if (!context.finished) next();
     };
     const subprotocol = context.upgrade === undefined ? undefined : offeredBearer(headers);
     const credential = subprotocol === undefined ? credentialIn(headers) : bearer(subprotocol);
@@ -59,12 +58,8 @@ function credentialIn(headers: IncomingHttpHeaders): Credential | GrapevineError
     if (apiKey !== undefined) return { apiKey: String(apiKey) };
     return unauthenticated('Send a token in the header Authorization: Bearer <token>, or an API key in X-API-Key.');
   }
-  if (apiKey !== undefined && authorization !== `${usualScheme}${String(apiKey)}`) {
+  if (apiKey !== undefined && authorization !== `Bearer ${String(apiKey)}`) {
     return unauthenticated('Send a token or an API key, not both.');
-  }
-  // Nearly all clients write it like this, and comparing costs less than a search.
-  if (authorization.startsWith(usualScheme) && authorization[usualScheme.length] !== ' ') {
-    return bearer(authorization.slice(usualScheme.length));
   }
   const scheme = bearerPattern.exec(authorization)?.[0];
   if (scheme !== undefined) return bearer(authorization.slice(scheme.length));

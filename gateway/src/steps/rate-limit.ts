@@ -66,7 +66,7 @@ function chargeThen(
   const settle = (verdict: RateVerdict): void => {
     setRateHeaders(context, limiter, verdict);
     if (!verdict.allowed) throw limiter.refusal(whose, verdict);
-    next();
+    if (!context.finished) next();
   };
   const verdict = limiter.charge(key);
   return verdict instanceof Promise ? verdict.then(settle) : settle(verdict);

@@ -1,6 +1,5 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { Duplex } from 'node:stream';
-import { oneWriteBytes } from '@grapevine/shared/http/one-write.ts';
 import type { EdgeRequest, EdgeResponse } from '../request-context.ts';
 import { CallStream } from '../rpc/call-stream.ts';
 import { grpcStatusOf } from '../rpc/grpc-status.ts';
@@ -59,8 +58,7 @@ function deliverWhole(
     headers.push('content-length', String(body.length));
   }
   writeHead(response, status, headers);
-  if (body.length <= oneWriteBytes) response.endSoon(body.toString('latin1'));
-  else response.end(body);
+  response.end(body.length === 0 ? undefined : body);
 }
 
 function deliverStream(
