@@ -1,5 +1,6 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { serveHealth } from '@grapevine/shared/http/health.ts';
 import { type ListeningServer, listen } from '@grapevine/shared/http/listen.ts';
 import { sendProblem } from '@grapevine/shared/http/problem-handler.ts';
 import { release } from '@grapevine/shared/release.ts';
@@ -54,7 +55,7 @@ function createAdminServer(sources: AdminSources): Server {
   const { config, development } = sources;
   const routes = (): RouteTable => new RouteTable(config.current.gateway, { development });
   const handlers: AdminHandlers = {
-    '/healthz': { GET: (response) => sendJson(response, 200, { status: 'ok', ...release() }) },
+    '/healthz': { GET: (response) => serveHealth(response.req, response) },
     '/readyz': { GET: async (response) => sendReadiness(response, await sources.readiness()) },
     '/metrics': { GET: async (response) => sendMetrics(response, await sources.metrics()) },
     '/upstreams': { GET: async (response) => sendJson(response, 200, { upstreams: await sources.upstreams() }) },

@@ -1,5 +1,4 @@
-import { DurationHistogram, type DurationSeries } from '@grapevine/shared/duration-histogram.ts';
-import { Counter, Gauge, type Registry } from 'prom-client';
+import { Counter, Gauge, Histogram, type Registry } from 'prom-client';
 import type { StaleSources } from './auth/open-credentials.ts';
 import type { CacheStatus } from './cache/response-cache.ts';
 import type { CountedIn } from './limits/point-store.ts';
@@ -15,9 +14,7 @@ const secondsBuckets = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.
 export class GatewayMetrics {
   /** Requests and streams that are open now. */
   inFlight = 0;
-  readonly #requests: DurationHistogram;
-  /** By route, then by the first digit of the status. */
-  readonly #series = new Map<string, (DurationSeries | undefined)[]>();
+  readonly #requests: Histogram<'route' | 'status'>;
   readonly #refusals: Counter<'code'>;
   readonly #callers = { token: 0, 'api-key': 0, none: 0 };
   /** By route. */
@@ -34,10 +31,12 @@ export class GatewayMetrics {
         this.set(inFlight());
       },
     });
-    this.#requests = new DurationHistogram(registry, {
+    this.#requests = new Histogram({
       name: 'grapevine_gateway_request_seconds',
       help: 'Time from the head of a request to the end of its response; to its beginning for event streams and WebSockets.',
       buckets: secondsBuckets,
+      labelNames: ['route', 'status'],
+      registers,
     });
     this.#refusals = new Counter({
       name: 'grapevine_gateway_refusals_total',
@@ -70,24 +69,10 @@ export class GatewayMetrics {
 
   observe({ route, errorCode, identity, apiKey, cost }: RequestContext, status: number, ms: number): void {
     const name = route?.name ?? 'none';
-    this.#seriesOf(name, Math.floor(status / 100)).observe(ms / 1_000);
+    this.#requests.observe({ route: name, status: `${Math.floor(status / 100)}xx` }, ms / 1_000);
     if (errorCode !== undefined) this.#refusals.inc({ code: errorCode });
     this.#callers[apiKey !== undefined ? 'api-key' : identity !== undefined ? 'token' : 'none']++;
     if (cost > 0) this.#costs.set(name, (this.#costs.get(name) ?? 0) + cost);
-  }
-
-  #seriesOf(route: string, statusClass: number): DurationSeries {
-    let classes = this.#series.get(route);
-    if (classes === undefined) {
-      classes = [];
-      this.#series.set(route, classes);
-    }
-    let series = classes[statusClass];
-    if (series === undefined) {
-      series = this.#requests.series({ route, status: `${statusClass}xx` });
-      classes[statusClass] = series;
-    }
-    return series;
   }
 }
 

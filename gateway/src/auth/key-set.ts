@@ -105,7 +105,7 @@ export async function parseKeySet(text: string, source: string): Promise<KeySet>
 /**
  * Parses a JWK set that another party publishes. As RFC 7517 section 5 requires, it skips keys that we cannot use:
  * other types, encryption keys, keys without an id, and shared secrets, which are never published. `onLeftOut` gets the
- * reason for each. A key without `alg` is pinned to the usual algorithm of its type. Throws `CONFIG_INVALID` if no
+ * reason for each. A key without `alg` is pinned to the default algorithm of its type. Throws `CONFIG_INVALID` if no
  * usable key remains.
  */
 export async function parseForeignKeySet(
@@ -128,12 +128,12 @@ export async function parseForeignKeySet(
 
 /** Returns the members that we use, without certificates and hints. */
 function relevantMembers({ alg, kty, kid, use, key_ops, crv, x, y, n, e }: Readonly<Record<string, unknown>>): unknown {
-  const members = { alg: alg ?? usualAlgorithm(kty, crv), kty, kid, use, key_ops, crv, x, y, n, e };
+  const members = { alg: alg ?? defaultAlgorithm(kty, crv), kty, kid, use, key_ops, crv, x, y, n, e };
   return Object.fromEntries(Object.entries(members).filter(([, value]) => value !== undefined));
 }
 
 /** RS256 is the default of OpenID Connect Core section 2. Each curve has only one algorithm. */
-function usualAlgorithm(kty: unknown, crv: unknown): TokenAlgorithm | undefined {
+function defaultAlgorithm(kty: unknown, crv: unknown): TokenAlgorithm | undefined {
   if (kty === 'RSA') return 'RS256';
   if (kty === 'OKP') return 'EdDSA';
   return { 'P-256': 'ES256', 'P-384': 'ES384', 'P-521': 'ES512' }[String(crv)] as TokenAlgorithm | undefined;

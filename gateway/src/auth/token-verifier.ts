@@ -5,8 +5,8 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Identity } from '@grapevine/shared/identity/identity.ts';
 import { maxScopesLength } from '@grapevine/shared/identity/scopes.ts';
 import { errors, type JWTHeaderParameters, type JWTPayload, type JWTVerifyOptions, jwtVerify } from 'jose';
+import { LRUCache } from 'lru-cache';
 import { z } from 'zod';
-import { BoundedMap } from '../limits/bounded-map.ts';
 import { scopesIn, subjectIn } from './claims.ts';
 import type { Credentials } from './credentials.ts';
 import { type PinnedKey, pinnedName } from './key-set.ts';
@@ -66,7 +66,8 @@ export class TokenVerifier {
   readonly #credentials: Pick<Credentials, 'tokenKeys' | 'revocations'>;
   readonly #rules: TokenRules;
   readonly #clock: Clock;
-  #verified: BoundedMap<string, VerifiedToken>;
+  /** Absent if the cache is turned off. */
+  readonly #verified: LRUCache<string, VerifiedToken> | undefined;
   /** Version of the keys that verified the tokens in `#verified`. */
   #keysVersion: number;
 
@@ -74,7 +75,7 @@ export class TokenVerifier {
     this.#credentials = credentials;
     this.#rules = rules;
     this.#clock = clock;
-    this.#verified = new BoundedMap(rules.cacheEntries);
+    this.#verified = rules.cacheEntries === 0 ? undefined : new LRUCache({ max: rules.cacheEntries });
     this.#keysVersion = credentials.tokenKeys.version;
   }
 
@@ -82,10 +83,10 @@ export class TokenVerifier {
   lookUp(token: string): Identity | undefined {
     this.#forgetOldKeys();
     const key = cacheKeyOf(token);
-    const known = this.#verified.get(key);
+    const known = this.#verified?.get(key);
     if (known === undefined) return undefined;
     if (this.#clock.wallMs() < known.expiresMs && !this.#isRevoked(known)) return known.identity;
-    this.#verified.delete(key);
+    this.#verified?.delete(key);
     return undefined;
   }
 
@@ -96,7 +97,7 @@ export class TokenVerifier {
     const version = this.#credentials.tokenKeys.version;
     const fresh = await this.#check(token);
     // If the keys changed during the check, the key that was used may be gone. Fetching a new key is such a change too.
-    if (version === this.#credentials.tokenKeys.version) this.#verified.set(cacheKeyOf(token), fresh);
+    if (version === this.#credentials.tokenKeys.version) this.#verified?.set(cacheKeyOf(token), fresh);
     return fresh.identity;
   }
 
@@ -107,7 +108,7 @@ export class TokenVerifier {
   #forgetOldKeys(): void {
     if (this.#keysVersion === this.#credentials.tokenKeys.version) return;
     this.#keysVersion = this.#credentials.tokenKeys.version;
-    this.#verified = new BoundedMap(this.#rules.cacheEntries);
+    this.#verified?.clear();
   }
 
   async #check(token: string): Promise<VerifiedToken> {

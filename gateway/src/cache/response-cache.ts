@@ -215,9 +215,6 @@ export class ResponseCache {
   }
 }
 
-/** A path that means the same before and after a URL parser has read it: it has no dots and nothing to encode. */
-const plainPath = /^\/(?!\/)[\w/-]*$/;
-
 /** Returns the URIs on the same host that a response names as changed (RFC 9111 section 4.4). */
 function namedAddresses(uri: string, { location, 'content-location': contentLocation }: IncomingHttpHeaders): string[] {
   const addresses: string[] = [];
@@ -230,9 +227,8 @@ function namedAddresses(uri: string, { location, 'content-location': contentLoca
 
 /** Returns undefined for another host. */
 function addressOf(reference: string, uri: string): string | undefined {
-  // Every publish has such a `Location`, and parsing three URLs takes longer than the rest of this step.
-  if (plainPath.test(reference)) return uri.slice(0, uri.indexOf('/', uri.indexOf('//') + 2)) + reference;
-  if (!URL.canParse(reference, uri)) return undefined;
-  const { origin, pathname, search } = new URL(reference, uri);
-  return origin === new URL(uri).origin ? `${origin}${pathname}${search}` : undefined;
+  const url = URL.parse(reference, uri);
+  if (url === null || url.origin !== new URL(uri).origin) return undefined;
+  // Keys have the host as the client wrote it, which a URL parser may change.
+  return uri.slice(0, uri.indexOf('/', uri.indexOf('//') + 2)) + url.pathname + url.search;
 }

@@ -1,4 +1,4 @@
-import { BoundedMap } from './bounded-map.ts';
+import { LRUCache } from 'lru-cache';
 import type { OpenPointStore, Rate } from './point-store.ts';
 import { KeyedRateLimiter } from './rate-limiter.ts';
 
@@ -7,7 +7,7 @@ const maxRates = 256;
 
 /** Rate limiters for API keys with their own rates, one for each rate. */
 export class ApiKeyRates {
-  readonly #limiters = new BoundedMap<string, KeyedRateLimiter>(maxRates);
+  readonly #limiters = new LRUCache<string, KeyedRateLimiter>({ max: maxRates });
   readonly #maxKeys: number;
   readonly #open: OpenPointStore;
 

@@ -1,5 +1,5 @@
+import { LRUCache } from 'lru-cache';
 import { BurstyRateLimiter, type RateLimiterAbstract, RateLimiterMemory, RateLimiterRes } from 'rate-limiter-flexible';
-import { BoundedMap } from './bounded-map.ts';
 
 export interface Rate {
   readonly perSecond: number;
@@ -86,10 +86,15 @@ export class CountedPoints implements PointStore {
   }
 }
 
+/** Limits an `LRUCache` to `maxKeys` entries. Its option `max` would allocate all of them in advance, for every rate. */
+export function upTo(maxKeys: number): { maxSize: number; sizeCalculation: () => number } {
+  return { maxSize: maxKeys, sizeCalculation: () => 1 };
+}
+
 /** Points in this process's memory. Above `maxKeys` keys, those not used recently are forgotten. */
 export class MemoryPoints implements PointStore {
   readonly #points: CountedPoints;
-  readonly #keys: BoundedMap<string, true>;
+  readonly #keys: LRUCache<string, true>;
 
   constructor(rate: Rate, maxKeys: number) {
     const windows = windowsOf(rate);
@@ -97,9 +102,12 @@ export class MemoryPoints implements PointStore {
     const stock = new RateLimiterMemory(windows.stock);
     this.#points = new CountedPoints(lasting, stock);
     // The library's own memory is unlimited: it stores every key until its window ends.
-    this.#keys = new BoundedMap(maxKeys, (key) => {
-      void lasting.delete(key);
-      void stock.delete(key);
+    this.#keys = new LRUCache({
+      ...upTo(maxKeys),
+      dispose: (_value, key) => {
+        void lasting.delete(key);
+        void stock.delete(key);
+      },
     });
   }
 

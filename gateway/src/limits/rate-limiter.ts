@@ -1,6 +1,13 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { BoundedMap } from './bounded-map.ts';
-import { type OpenPointStore, openMemoryPoints, type PointStore, type Rate, stockSeconds } from './point-store.ts';
+import { LRUCache } from 'lru-cache';
+import {
+  type OpenPointStore,
+  openMemoryPoints,
+  type PointStore,
+  type Rate,
+  stockSeconds,
+  upTo,
+} from './point-store.ts';
 
 /** A rate as the admin listener shows it. */
 export interface RateStatus extends Rate {
@@ -57,7 +64,7 @@ export class KeyedRateLimiter {
   /** Value for `RateLimit-Policy` (draft-ietf-httpapi-ratelimit-headers). */
   readonly policy: string;
   readonly #store: PointStore;
-  readonly #leases: BoundedMap<string, Lease>;
+  readonly #leases: LRUCache<string, Lease>;
   #refused = 0;
 
   constructor(name: string, rate: Rate, maxKeys: number, open: OpenPointStore = openMemoryPoints) {
@@ -67,7 +74,7 @@ export class KeyedRateLimiter {
     const lastingPolicy = `"${name}";q=${rate.perSecond};w=1`;
     this.policy = stock === 0 ? lastingPolicy : `${lastingPolicy}, "${name}-burst";q=${stock};w=${stockSeconds(rate)}`;
     this.#store = open(name, rate, maxKeys);
-    this.#leases = new BoundedMap(maxKeys);
+    this.#leases = new LRUCache(upTo(maxKeys));
   }
 
   /** Keys that are currently counted. */

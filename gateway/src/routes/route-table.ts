@@ -1,5 +1,5 @@
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
-import { BoundedMap } from '../limits/bounded-map.ts';
+import { LRUCache } from 'lru-cache';
 import type { EdgeRequest } from '../request-context.ts';
 import { ambiguousPath, checkTarget, pathOf, pathSegments } from './request-target.ts';
 import { Route } from './route.ts';
@@ -26,7 +26,7 @@ export type RouteTableConfig = Pick<GatewayConfig, 'routes' | 'upstreams'>;
 /** The routes, in the order of the configuration. */
 export class RouteTable {
   readonly routes: readonly Route[];
-  readonly #known = new BoundedMap<string, KnownPath>(maxKnownPaths);
+  readonly #known = new LRUCache<string, KnownPath>({ max: maxKnownPaths });
 
   constructor({ routes, upstreams }: RouteTableConfig, options: { readonly development: boolean }) {
     this.routes = routes

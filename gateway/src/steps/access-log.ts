@@ -1,13 +1,12 @@
 import type { Clock } from '@grapevine/shared/clock.ts';
-import { LogLines, msMember, pathMember, textMember } from '@grapevine/shared/log-lines.ts';
+import { loggedMs, loggedPath } from '@grapevine/shared/logging.ts';
 import type { Logger } from 'pino';
 import type { GatewayMetrics } from '../gateway-metrics.ts';
 import type { RequestContext, Step } from '../request-context.ts';
 import { httpStatusOf } from '../rpc/grpc-status.ts';
 
 /** Logs and measures each request when it has finished. */
-export function accessLog(log: Logger, metrics: GatewayMetrics, clock: Clock): Step {
-  const lines = new LogLines(log, clock);
+export function accessLog(logger: Logger, metrics: GatewayMetrics, clock: Clock): Step {
   return (request, response, next) => {
     const startedMs = clock.monotonicMs();
     const { context } = request;
@@ -25,27 +24,26 @@ export function accessLog(log: Logger, metrics: GatewayMetrics, clock: Clock): S
         grpcStatus === undefined ? status : httpStatusOf(grpcStatus),
         latencyMs(context, startedMs) ?? ms,
       );
-      if (!lines.enabled) return;
-      lines.print(
-        `,"requestId":"${context.requestId}"` +
-          textMember('traceparent', request.headers['traceparent']) +
-          // Safe to print: an IP address, or `unknown`.
-          `,"address":"${context.address}"` +
-          // Safe to print: the parser accepts only methods that it knows.
-          `,"method":"${request.method}"` +
-          pathMember(request.url) +
-          `,"status":${status},"complete":${response.writableFinished}` +
-          textMember('grpcStatus', grpcStatus) +
-          textMember('code', errorCode) +
-          msMember('ms', ms) +
-          textMember('principal', context.identity?.subject) +
-          // Safe to print: names of routes contain only a-z, 0-9 and hyphens.
-          (route === undefined ? '' : `,"route":"${route.name}"`) +
-          textMember('upstream', context.tried.at(-1)?.url) +
-          `,"attempts":${context.tried.length}` +
-          (context.cache === undefined ? '' : `,"cache":"${context.cache}"`) +
-          upstreamMs(context, startedMs + ms) +
-          `,"bytes":${response.bytesWritten - bytesBefore}`,
+      logger.info(
+        {
+          requestId: context.requestId,
+          traceparent: request.headers['traceparent'],
+          address: context.address,
+          method: request.method,
+          path: loggedPath(request.url),
+          status,
+          complete: response.writableFinished,
+          grpcStatus,
+          code: errorCode,
+          ms: loggedMs(ms),
+          principal: context.identity?.subject,
+          route: route?.name,
+          upstream: context.tried.at(-1)?.url,
+          attempts: context.tried.length,
+          cache: context.cache,
+          upstreamMs: upstreamMs(context, startedMs + ms),
+          bytes: response.bytesWritten - bytesBefore,
+        },
         'request',
       );
     });
@@ -54,8 +52,8 @@ export function accessLog(log: Logger, metrics: GatewayMetrics, clock: Clock): S
 }
 
 /** Returns the time for all attempts together, until the response started or the client disconnected. */
-function upstreamMs({ sentMs, responseStartedMs }: RequestContext, overMs: number): string {
-  return sentMs === undefined ? '' : msMember('upstreamMs', (responseStartedMs ?? overMs) - sentMs);
+function upstreamMs({ sentMs, responseStartedMs }: RequestContext, overMs: number): number | undefined {
+  return sentMs === undefined ? undefined : loggedMs((responseStartedMs ?? overMs) - sentMs);
 }
 
 /** Returns the time until a stream or WebSocket started, because these last as long as the client listens. */

@@ -1,6 +1,7 @@
 import cluster, { type Worker } from 'node:cluster';
 import { once } from 'node:events';
 import { setTimeout as delay } from 'node:timers/promises';
+import { backoffMs } from '@grapevine/shared/backoff.ts';
 import type { Config } from '@grapevine/shared/config/schema.ts';
 import { type ErrorCode, isErrorCode } from '@grapevine/shared/errors/catalogue.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
@@ -29,8 +30,7 @@ const questionSchema = z.union([
 const readySchema = z.object({ type: z.literal('ready') });
 
 /** Delay before a worker is replaced: at first, and at most. A worker that always fails must not keep a core busy. */
-const firstPauseMs = 100;
-const longestPauseMs = 5_000;
+const restartBackoff = { firstMs: 100, maxMs: 5_000 };
 /** After this time a worker counts as stable, and its failure does not add to earlier ones. */
 const stableAfterMs = 30_000;
 /** Workers that take longer are left out of reports, so that operators still see the others. */
@@ -60,7 +60,7 @@ export class Workers implements Stoppable {
   readonly #counters = new CounterTotals<Worker>();
   /** The current configuration. */
   #config: Config;
-  #pauseMs = firstPauseMs;
+  #restarts = 0;
   #stopping = false;
 
   private constructor({ config, points, metrics, log }: WorkersOptions) {
@@ -219,10 +219,9 @@ export class Workers implements Stoppable {
   async #replace(worker: Worker, livedMs: number): Promise<void> {
     this.#ready.delete(worker);
     this.#counters.end(worker);
-    if (livedMs > stableAfterMs) this.#pauseMs = firstPauseMs;
+    if (livedMs > stableAfterMs) this.#restarts = 0;
     while (!this.#stopping) {
-      const pauseMs = this.#pauseMs;
-      this.#pauseMs = Math.min(longestPauseMs, 2 * pauseMs);
+      const pauseMs = backoffMs(restartBackoff, this.#restarts++);
       this.#log.error({ worker: worker.id, livedMs: Math.round(livedMs), pauseMs }, 'a worker ended and is replaced');
       await delay(pauseMs);
       if (this.#stopping) return;

@@ -1,5 +1,5 @@
+import { LRUCache } from 'lru-cache';
 import { z } from 'zod';
-import { BoundedMap } from '../limits/bounded-map.ts';
 import type { OpenPointStore, PointStore, PointsTaken } from '../limits/point-store.ts';
 import type { Dialogue } from './dialogue.ts';
 
@@ -26,7 +26,7 @@ const maxRates = 1_024;
 
 /** In the primary: one store for each rate, shared by all workers. */
 export class PointBroker {
-  readonly #stores = new BoundedMap<string, PointStore>(maxRates);
+  readonly #stores = new LRUCache<string, PointStore>({ max: maxRates });
   readonly #open: OpenPointStore;
 
   constructor(open: OpenPointStore) {
