@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { loadConfig } from '@grapevine/shared/config/load.ts';
-import { type RouteConfig, routes } from '@grapevine/shared/config/route-schema.ts';
+import { type GatewayRouteConfig, routes } from '@grapevine/shared/config/route-schema.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { EdgeRequest } from '../request-context.ts';
 import { RouteTable } from './route-table.ts';
@@ -14,7 +14,10 @@ const { upstreams } = loadConfig({ environment: {} }).gateway;
  */
 function finder(...settings: object[]): (url: string, method?: string, headers?: object) => string {
   const input = settings.map((one) => ({ upstream: 'web', scopes: 'public', ...one }));
-  const table = new RouteTable({ routes: routes.parse(input) as RouteConfig[], upstreams }, { development: false });
+  const table = new RouteTable(
+    { routes: routes.parse(input) as GatewayRouteConfig[], upstreams },
+    { development: false },
+  );
   const find = (url: string, method: string, headers: object): string => {
     try {
       const match = table.find({ url, method, headers: { host: 'a', ...headers } } as unknown as EdgeRequest);

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type RouteConfig, routes } from '@grapevine/shared/config/route-schema.ts';
+import { type GatewayRouteConfig, routes } from '@grapevine/shared/config/route-schema.ts';
 import { pathSegments } from './request-target.ts';
 import { Route } from './route.ts';
 
 /** A route with the minimum settings and these. */
 function route(settings: object): Route {
   const input = { name: 'x', path: '/**', upstream: 'web', scopes: 'public', ...settings };
-  const [config] = routes.parse([input]) as [RouteConfig];
+  const [config] = routes.parse([input]) as [GatewayRouteConfig];
   return new Route(config);
 }
 

@@ -1,16 +1,23 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import type { RouteConfig } from '@grapevine/shared/config/route-schema.ts';
+import type { GatewayRouteConfig } from '@grapevine/shared/config/route-schema.ts';
 import type { Scope } from '@grapevine/shared/identity/scopes.ts';
-import type { HeaderRules } from '../upstreams/forwarded-headers.ts';
 import type { Engine } from '../upstreams/upstream.ts';
 
 /** Insignificant end of a host name: a port, and before it the dot of the DNS root (RFC 3986 section 3.2.2). */
 const portOrRoot = /\.?(:\d*)?$/;
 const safeMethods = ['GET', 'HEAD', 'OPTIONS'];
 
+/** Headers to replace or remove. */
+export interface HeaderRules {
+  /** Alternating names and values. */
+  readonly set: readonly string[];
+  /** Names to remove, including those in `set`. */
+  readonly dropped: ReadonlySet<string>;
+}
+
 /** A configured route, prepared for matching. */
 export class Route {
-  readonly config: RouteConfig;
+  readonly config: GatewayRouteConfig;
   readonly name: string;
   readonly engine: Engine;
   readonly upstream: string | undefined;
@@ -29,7 +36,7 @@ export class Route {
   /** By configured method. */
   readonly #scopes: ReadonlyMap<string, readonly Scope[]>;
 
-  constructor(config: RouteConfig) {
+  constructor(config: GatewayRouteConfig) {
     this.config = config;
     this.name = config.name;
     this.engine = config.engine;
@@ -100,7 +107,7 @@ export class Route {
   }
 }
 
-function scopesOf({ scopes }: RouteConfig, method: string): readonly Scope[] {
+function scopesOf({ scopes }: GatewayRouteConfig, method: string): readonly Scope[] {
   if (scopes === 'public') return [];
   const own = scopes[method as keyof typeof scopes] ?? (method === 'HEAD' ? scopes.GET : undefined);
   return [own ?? (safeMethods.includes(method) ? scopes.read : scopes.write)].flat();
@@ -127,7 +134,7 @@ function queryOf(target: string): string {
   return query === -1 ? '' : target.slice(query);
 }
 
-type Condition = RouteConfig['headers'][string];
+type Condition = GatewayRouteConfig['headers'][string];
 
 function conditionOn(name: string, condition: Condition): (headers: IncomingHttpHeaders) => boolean {
   if (condition === 'absent') return (headers) => headers[name] === undefined;
@@ -136,7 +143,7 @@ function conditionOn(name: string, condition: Condition): (headers: IncomingHttp
   return (headers) => headers[name]?.includes(condition.contains) === true;
 }
 
-function headerRules({ set, remove }: RouteConfig['requestHeaders']): HeaderRules | undefined {
+function headerRules({ set, remove }: GatewayRouteConfig['requestHeaders']): HeaderRules | undefined {
   const dropped = new Set([...remove, ...Object.keys(set)]);
   return dropped.size === 0 ? undefined : { set: Object.entries(set).flat(), dropped };
 }
@@ -144,7 +151,7 @@ function headerRules({ set, remove }: RouteConfig['requestHeaders']): HeaderRule
 /**
  * Returns headers that tell clients that they use an old version: RFC 9745 (date in seconds) and RFC 8594 (HTTP date).
  */
-function versionHeaders({ deprecation }: RouteConfig): string[] {
+function versionHeaders({ deprecation }: GatewayRouteConfig): string[] {
   if (deprecation === undefined) return [];
   const { since, sunset, link } = deprecation;
   const headers = ['deprecation', `@${Date.parse(since) / 1_000}`];

@@ -37,7 +37,8 @@ export class Exchange {
   constructor(options: ExchangeOptions) {
     const { method, path, body, upgrade } = options;
     this.options = options;
-    this.engine = upgrade ? 'dispatch' : options.engine;
+    // HTTP/2 has no upgrades.
+    this.engine = upgrade && options.engine === 'http2' ? 'proxy' : options.engine;
     this.#headers = options.headers;
     this.#headers.push(timeLeftHeader, '');
     this.#request = { method, path, headers: this.#headers, body, upgrade };

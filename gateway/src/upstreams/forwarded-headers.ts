@@ -10,14 +10,7 @@ import { requestIdHeader } from '@grapevine/shared/http/problem-handler.ts';
 import { traceparentHeader, tracestateHeader } from '@grapevine/shared/tracing/traceparent.ts';
 import { withoutBearer } from '../auth/bearer-subprotocol.ts';
 import type { RequestContext } from '../request-context.ts';
-
-/** Headers to replace or remove. */
-export interface HeaderRules {
-  /** Alternating names and values. */
-  readonly set: readonly string[];
-  /** Names to remove, including those in `set`. */
-  readonly dropped: ReadonlySet<string>;
-}
+import type { HeaderRules } from '../routes/route.ts';
 
 /**
  * Headers that belong to one connection (RFC 9110 section 7.6.1), that the engines set themselves, or that only the

@@ -1,221 +1,188 @@
-import { EventEmitter } from 'node:events';
-import { type ClientRequest, Agent as HttpAgent, type IncomingMessage, type ServerResponse } from 'node:http';
+import { type ClientRequest, Agent as HttpAgent, IncomingMessage, ServerResponse } from 'node:http';
 import { Agent as HttpsAgent } from 'node:https';
 import { Socket } from 'node:net';
 import { Readable } from 'node:stream';
-import { TLSSocket } from 'node:tls';
-import { guardedLookup } from '@grapevine/shared/http/forbidden-target.ts';
-import type { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
 import type { HttpRequestOptions, OutgoingRequest, ResponseSink } from '@grapevine/shared/http-client/exchange.ts';
-import { delayWriteErrors } from '@grapevine/shared/http-client/write-errors.ts';
 import { createProxyMiddleware, type RequestHandler } from 'http-proxy-middleware';
+import type { buildConnector } from 'undici';
+import { headersByName } from '../headers-by-name.ts';
 import type { Upstream } from './upstream.ts';
 
-/** Most idle connections: enough for the usual concurrency, without holding many sockets of an idle service. */
+/** Most idle connections: enough for common loads, without holding many sockets of an idle service. */
 const idleSockets = 256;
-/**
- * Shorter than the 5 s after which Node's HTTP servers close idle connections: a request sent on a closing connection
- * is lost.
- */
+/** Shorter than the 5 s after which Node's HTTP servers close idle connections: a request sent on a closing connection is lost. */
 const idleSocketMs = 4_000;
+/** Servers expect a body with these methods. With others, some would read it as the next request. */
+const methodsWithBody = ['POST', 'PUT', 'PATCH'];
 
 /**
- * Sends requests with http-proxy-middleware. The library gets placeholders instead of the client's request
- * and response, so that it can neither write to the client's connection nor close it.
+ * The engine `proxy`: sends requests with http-proxy-middleware. The library ends a request and its response together with the upstream's, so
+ * each attempt has its own pair. With the client's, nothing could be retried, hedged or shared by the cache.
  */
 export class ProxyUpstream implements Upstream {
   readonly #agent: HttpAgent;
-  readonly #proxy: RequestHandler;
+  readonly #proxy: RequestHandler<ProxiedRequest>;
 
-  readonly #forgetTls: () => void;
-
-  /** `tls`: certificates for an https URL, if not those of the system. */
-  constructor(url: string, tls?: MutualTls) {
-    const target = new URL(url);
-    const settings = { keepAlive: true, maxFreeSockets: idleSockets, timeout: idleSocketMs, lookup: guardedLookup };
-    if (target.protocol === 'https:') {
-      const agent = new HttpsAgent({ ...settings, ...tls?.credentials });
-      this.#agent = agent;
-      // The agent reuses connections only for requests with the same certificates, so later ones open new connections.
-      this.#forgetTls = tls?.onChange((credentials) => void Object.assign(agent.options, credentials)) ?? (() => {});
-    } else {
-      this.#agent = new HttpAgent(settings);
-      this.#forgetTls = () => {};
-    }
-    this.#proxy = createProxyMiddleware({
+  /** Only the origin of `url` is used. */
+  constructor(url: string, connect: buildConnector.connector) {
+    const target = new URL('/', url);
+    this.#agent = agentFor(target, connect);
+    this.#proxy = createProxyMiddleware<ProxiedRequest>({
       target,
       agent: this.#agent,
       changeOrigin: true,
-      xfwd: false,
-      ws: false,
       selfHandleResponse: true,
-      // Matches every path. The default does too, but examines it for each request.
-      pathFilter: '',
-      // The default plugins would log, respond to errors in plain text, and copy the upstream's connection headers.
+      // The default plugins would log, and respond to errors in plain text.
       ejectPlugins: true,
       plugins: [
         (proxy) => {
-          proxy.on('proxyReq', (outgoing, request) => exchangeOf(request)?.onRequest(outgoing));
-          proxy.on('proxyRes', (response, request) => exchangeOf(request)?.onResponse(response));
-          proxy.on('error', (error, request) => exchangeOf(request)?.failed(error));
-          proxy.on('econnreset', (error, request) => exchangeOf(request)?.failed(error));
+          proxy.on('proxyReq', (outgoing, request, _response, options) => {
+            options.buffer = request.onConnected(outgoing);
+          });
+          proxy.on('proxyRes', (response, request) => request.onResponse(response));
+          proxy.on('error', (error, request) => request?.fail(error));
+          proxy.on('econnreset', (error, request) => request.fail(error));
         },
       ],
     });
   }
 
-  send(request: HttpRequestOptions, sink: ResponseSink): OutgoingRequest {
-    const exchange = new ProxyExchange(request, sink);
-    const failed = (error: unknown): void => exchange.failed(error as Error);
-    const { incoming, response } = exchange;
-    this.#proxy(incoming as unknown as IncomingMessage, response as unknown as ServerResponse, failed).catch(failed);
-    return exchange;
+  send(options: HttpRequestOptions, sink: ResponseSink): OutgoingRequest {
+    const request = new ProxiedRequest(options, sink);
+    // The event loop first reads the idle connections. Otherwise the request could be sent where the server has closed already, or get
+    // data that the server sent before as its response.
+    setImmediate(() => request.start(this.#proxy));
+    return request;
   }
 
   destroy(): void {
-    this.#forgetTls();
     this.#agent.destroy();
   }
 }
 
-/** The library passes on the request that `send` gave it. */
-function exchangeOf(request: IncomingMessage | undefined): ProxyExchange | undefined {
-  return (request as unknown as PlaceholderRequest | undefined)?.exchange;
+/** Returns an agent that reuses the connections which `connect` opens. It gives a socket to a request only when it is connected. */
+function agentFor({ protocol, host, hostname, port }: URL, connect: buildConnector.connector): HttpAgent {
+  const Agent = protocol === 'https:' ? HttpsAgent : HttpAgent;
+  const agent = new Agent({ keepAlive: true, maxFreeSockets: idleSockets, timeout: idleSocketMs });
+  const address = { protocol, host, hostname: hostname.replace(/^\[|\]$/g, ''), port };
+  agent.createConnection = (_options, done) => {
+    // Node ignores the socket after an error.
+    connect(address, (error, socket) => done?.(error, socket as Socket));
+    return undefined;
+  };
+  return agent;
 }
 
-/** Translates the proxy's events for one request into those of `ResponseSink`. */
-class ProxyExchange implements OutgoingRequest {
-  readonly incoming: PlaceholderRequest;
-  readonly response = new PlaceholderResponse();
-  readonly #body: HttpRequestOptions['body'];
-  #sink: ResponseSink | undefined;
-  #outgoing: ClientRequest | undefined = undefined;
-  #incomingResponse: IncomingMessage | undefined = undefined;
-  /** Whether a connection is open, so that parts of the request may have been sent. */
-  sent = false;
+/** In place of the client's connection, which the library must not close. */
+const closedSocket = new Socket().destroy();
 
-  constructor(request: HttpRequestOptions, sink: ResponseSink) {
+/** The request of one attempt. It reports what the library does with it to a `ResponseSink`. */
+class ProxiedRequest extends IncomingMessage implements OutgoingRequest {
+  sent = false;
+  readonly #body: HttpRequestOptions['body'];
+  /** Whether the client has stated the length of its body. The library adds a length of 0 to a DELETE without one. */
+  readonly #hasLength: boolean;
+  /** Undefined once the attempt has ended. */
+  #sink: ResponseSink | undefined;
+  #outgoing: ClientRequest | undefined;
+  #response: IncomingMessage | undefined;
+
+  constructor({ method, path, headers, body, upgrade }: HttpRequestOptions, sink: ResponseSink) {
+    super(closedSocket);
+    this.#body = body;
     this.#sink = sink;
-    this.#body = request.body;
-    this.incoming = new PlaceholderRequest(request, this);
+    this.method = method;
+    this.url = path;
+    this.headers = headersByName(headers);
+    this.#hasLength = this.headers['content-length'] !== undefined;
+    if (upgrade) Object.assign(this.headers, { connection: 'upgrade', upgrade: 'websocket' });
+    if (body !== undefined && !(body instanceof Readable)) {
+      this.headers['content-length'] = String(Buffer.byteLength(body));
+      this.push(body);
+    }
+    this.push(null);
   }
 
-  onRequest(outgoing: ClientRequest): void {
+  start(proxy: RequestHandler<ProxiedRequest>): void {
+    const fail = (error: unknown): void => this.fail(error as Error);
+    if (this.#sink !== undefined) proxy(this, new ServerResponse(this), fail).catch(fail);
+  }
+
+  /** Returns the body to send. Until now, a streamed body has stayed unread for another attempt. */
+  onConnected(outgoing: ClientRequest): Readable {
     this.#outgoing = outgoing;
-    if (!outgoing.reusedSocket && outgoing.socket !== null) delayWriteErrors(outgoing.socket);
-    whenConnected(outgoing, () => {
-      this.sent = true;
+    if (this.#sink === undefined) {
+      outgoing.destroy();
+      return this;
+    }
+    this.sent = true;
+    outgoing.on('information', ({ statusCode, headers }) => {
+      if (statusCode !== 100) this.#sink?.interim(statusCode, headers);
     });
-    if (this.#sink === undefined) outgoing.destroy();
+    if (this.headers.upgrade !== undefined) outgoing.on('upgrade', (...upgrade) => this.#onUpgrade(...upgrade));
     // Node closes without a response or an error after a switch of protocols that the request did not ask for.
-    outgoing.on('close', () => this.#closed());
-    outgoing.on('information', ({ statusCode, headers }) => this.#sink?.interim(statusCode, headers));
+    outgoing.on('close', () => this.#sink && this.fail(new Error('the connection was closed')));
+    if (!(this.#body instanceof Readable)) return this;
+    if (!this.#hasLength) {
+      // Node would send the body of a DELETE or GET without framing, and the upstream would read it as another request.
+      outgoing.removeHeader('content-length');
+      outgoing.setHeader('transfer-encoding', 'chunked');
+    }
+    return this.#body;
   }
 
   onResponse(response: IncomingMessage): void {
-    const sink = this.#sink;
-    if (sink === undefined) {
-      response.destroy();
+    const { statusCode = 0 } = response;
+    if (statusCode < 200) {
+      this.fail(new Error(`the final response has the status ${statusCode}`));
       return;
     }
-    this.#incomingResponse = response;
+    this.#response = response;
+    if (this.#outgoing !== undefined && this.#mayLeaveBytes(response)) this.#outgoing.shouldKeepAlive = false;
     // `headers` has only the first line of some repeated headers.
-    sink.started(response.statusCode ?? 0, response.headersDistinct, response);
+    this.#sink?.started(statusCode, response.headersDistinct, response);
     response.on('data', (chunk: Buffer) => this.#sink?.received(chunk));
-    response.on('end', () => {
-      this.#sink?.ended();
-      this.#finish();
-    });
+    response.on('end', () => this.#end()?.ended());
   }
 
-  /** Sends the body. */
-  pipeTo(outgoing: ClientRequest): void {
-    const body = this.#body;
-    if (body instanceof Readable) {
-      // Without a connection, the body stays unread for another attempt.
-      whenConnected(outgoing, () => body.pipe(outgoing));
-      return;
-    }
-    // With `end(body)`, Node would decode `Content-Disposition` as UTF-8.
-    if (body !== undefined) outgoing.write(body);
-    outgoing.end();
-  }
-
-  failed(error: Error): void {
+  fail(error: NodeJS.ErrnoException): void {
+    const response = this.#response;
     // A response that has arrived completely no longer needs its connection.
-    if (this.#incomingResponse?.complete === true) return;
-    this.#sink?.failed(error, this.sent);
+    if (response?.complete === true || (error.code === 'ECONNRESET' && endsWithReset(response))) return;
+    const sink = this.#sink;
     this.cancel();
+    sink?.failed(error, this.sent);
   }
 
   cancel(): void {
-    if (this.#sink === undefined) return;
-    this.#finish();
-    this.#outgoing?.destroy();
-    // The proxy treats this as the client's disconnect, and gives up a request that still waits for a connection.
-    this.response.emit('close');
+    if (this.#end() !== undefined) this.#outgoing?.destroy();
   }
 
-  #closed(): void {
-    if (this.#sink !== undefined) this.failed(new Error('the connection was closed'));
+  #onUpgrade({ headersDistinct }: IncomingMessage, socket: Socket, firstBytes: Buffer): void {
+    // An error before the receiver listens would end the process. `close` follows.
+    socket.setTimeout(0).on('error', () => {});
+    if (firstBytes.length > 0) socket.unshift(firstBytes);
+    this.#end()?.upgraded(headersDistinct, socket.pause());
   }
 
-  /** An upstream can respond before it has read the whole body. The rest is discarded. */
-  #finish(): void {
+  /** Whether the upstream might still send or read something that the next request on the connection would take for its own. */
+  #mayLeaveBytes({ statusCode, headers }: IncomingMessage): boolean {
+    const { method = '' } = this;
+    const hasUnexpectedBody = this.#body !== undefined && !methodsWithBody.includes(method);
+    return method === 'HEAD' || hasUnexpectedBody || (statusCode === 204 && Number(headers['content-length']) > 0);
+  }
+
+  /** Returns the sink for its last call. An upstream can respond before it has read the whole body; the rest is discarded. */
+  #end(): ResponseSink | undefined {
+    const sink = this.#sink;
     this.#sink = undefined;
     if (this.#body instanceof Readable && this.sent) this.#body.destroy();
+    return sink;
   }
 }
 
-/** For a request that has just got its socket. */
-function whenConnected({ socket, reusedSocket }: ClientRequest, listener: () => void): void {
-  if (reusedSocket || socket === null) listener();
-  else socket.once(socket instanceof TLSSocket ? 'secureConnect' : 'connect', listener);
-}
-
-/** Never connected, so that nothing the proxy does to the placeholders' socket has an effect. */
-const unconnectedSocket = new Socket().destroy();
-
-/**
- * The request as the library sees it. It has only the members that the library uses: a complete `IncomingMessage` and
- * its stream would cost more than the library itself.
- */
-class PlaceholderRequest extends EventEmitter {
-  readonly exchange: ProxyExchange;
-  readonly socket = unconnectedSocket;
-  readonly httpVersion = '1.1';
-  readonly httpVersionMajor = 1;
-  readonly method: string;
-  readonly url: string;
-  readonly headers: Record<string, string | string[]> = {};
-
-  constructor({ method, path, headers, body }: HttpRequestOptions, exchange: ProxyExchange) {
-    super();
-    this.exchange = exchange;
-    this.method = method;
-    this.url = path;
-    for (let index = 0; index < headers.length; index += 2) {
-      const [name = '', value = ''] = [headers[index], headers[index + 1]];
-      const before = this.headers[name];
-      this.headers[name] = before === undefined ? value : [before, value].flat();
-    }
-    if (typeof body === 'string' || Buffer.isBuffer(body))
-      this.headers['content-length'] = String(Buffer.byteLength(body));
-    // Node frames the body of a DELETE or GET only with one of these headers; otherwise the upstream would read the body
-    // as another request.
-    else if (body !== undefined && this.headers['content-length'] === undefined) {
-      this.headers['transfer-encoding'] = 'chunked';
-    }
-  }
-
-  /** Called when the outgoing request has a connection. */
-  pipe(outgoing: ClientRequest): void {
-    this.exchange.pipeTo(outgoing);
-  }
-}
-
-/** The client's response as the library sees it: already finished, so that the library leaves the upstream's to us. */
-class PlaceholderResponse extends EventEmitter {
-  readonly finished = true;
-  readonly writableFinished = false;
+/** Simple servers send an error without a length, and then reset the connection because they have not read the body of the request. */
+function endsWithReset(response: IncomingMessage | undefined): boolean {
+  if (response === undefined || (response.statusCode ?? 0) < 400) return false;
+  return (response.headers['content-length'] ?? response.headers['transfer-encoding']) === undefined;
 }

@@ -98,7 +98,7 @@ export class UpstreamInstance implements AttemptOwner {
     this.http2 = new Http2Upstream(url, { connectMs: options.connectMs, tls: certificates });
     this.#engines = {
       dispatch: new HttpClient(url, { connect }),
-      proxy: new ProxyUpstream(url, certificates),
+      proxy: new ProxyUpstream(url, connect),
       http2: this.http2,
     };
     this.#breaker = new Breaker(options.breaker);

@@ -89,10 +89,10 @@ const routeSchema = z
       .optional()
       .describe('Redirects to this path with 302; use instead of `upstream`.'),
     engine: z
-      .enum(['dispatch', 'proxy', 'http2'])
-      .default('dispatch')
+      .enum(['proxy', 'dispatch', 'http2'])
+      .default('proxy')
       .describe(
-        'How the upstream gets requests: http2 by HTTP/2, which gRPC needs; the others by HTTP/1.1 with the gateway’s own client (dispatch) or http-proxy-middleware (proxy), which needs more processor time.',
+        'How the upstream gets requests: by HTTP/1.1 with http-proxy-middleware (proxy) or with undici (dispatch), which needs less processor time for short requests; or by HTTP/2 (http2), which gRPC needs.',
       ),
     webSockets: z.boolean().default(false).describe('Whether clients may open WebSockets on this route.'),
     scopes: z
@@ -193,7 +193,7 @@ const routeSchema = z
     error: 'expected public, because redirects need no token',
   });
 
-export type RouteConfig = z.output<typeof routeSchema>;
+export type GatewayRouteConfig = z.output<typeof routeSchema>;
 type RouteInput = z.input<typeof routeSchema>;
 
 const pages = ['GET', 'HEAD'] as const;
@@ -211,10 +211,12 @@ const webApi: RouteInput = {
   webSockets: true,
   scopes: { read: readersAndWriters, write: readersAndWriters },
 };
+/** Short calls are most of the traffic, and `dispatch` forwards them in less processor time. */
+const mobileCalls = { upstream: 'mobile', engine: 'dispatch' } as const;
 const mobileApi: RouteInput = {
+  ...mobileCalls,
   name: 'mobile',
   path: '/mobile/v1/**',
-  upstream: 'mobile',
   cache: true,
   scopes: { read: 'messages:read', write: 'messages:write', DELETE: 'messages:erase' },
 };
@@ -232,17 +234,17 @@ const only = (one: z.output<typeof scope>): RouteInput['scopes'] => ({ read: one
 
 /** Schemas of messages: who may read or write a topic may read its schema and check messages with it. */
 const schemasApi: RouteInput = {
+  ...mobileCalls,
   name: 'mobile-schemas',
   path: '/mobile/v1/schemas',
-  upstream: 'mobile',
   scopes: { read: readersAndWriters, write: 'cluster:admin', POST: readersAndWriters },
 };
 
 /** Nodes check the permissions for the group and its topics. */
 const queuesApi: RouteInput = {
+  ...mobileCalls,
   name: 'mobile-queues',
   path: '/mobile/v1/queues',
-  upstream: 'mobile',
   scopes: only('queues:work'),
 };
 
@@ -276,7 +278,7 @@ const defaultRoutes: RouteInput[] = [
     scopes: 'public',
   },
   { ...webApi, name: 'web-events', headers: { accept: { contains: 'text/event-stream' } } },
-  webApi,
+  { ...webApi, engine: 'dispatch' },
   {
     ...mobileApi,
     name: 'mobile-cluster',
@@ -295,7 +297,7 @@ const defaultRoutes: RouteInput[] = [
     }),
   ),
   // With a cache, a request that joined another client's identical one could wait twice as long.
-  { ...mobileApi, name: 'mobile-sync', path: '/mobile/v1/sync', cache: false, longPoll: true },
+  { ...mobileApi, name: 'mobile-sync', path: '/mobile/v1/sync', engine: 'proxy', cache: false, longPoll: true },
   { ...mobileApi, name: 'mobile-topic', path: '/mobile/v1/topics/{topic}/**' },
   schemasApi,
   { ...schemasApi, name: 'mobile-schema', path: '/mobile/v1/schemas/{pattern}/**' },
