@@ -11,7 +11,7 @@ import { requesting } from './testing/cache-cases/requesting.ts';
 import { storing } from './testing/cache-cases/storing.ts';
 import { validating } from './testing/cache-cases/validating.ts';
 import { varying } from './testing/cache-cases/varying.ts';
-import { engines, type RunningGateway, startRunningGateway } from './testing/running-gateway.ts';
+import { type RunningGateway, startRunningGateway } from './testing/running-gateway.ts';
 
 const cases: Readonly<Record<string, readonly CacheCase[]>> = {
   storing,
@@ -29,21 +29,17 @@ const routes = [
   { ...cached, name: 'closed', path: '/closed/**', scopes: { read: 'messages:read', write: 'messages:write' } },
 ];
 
-for (const engine of engines) {
-  describe(`by ${engine}`, () => {
-    let gateway: RunningGateway;
-    before(async () => {
-      gateway = await startRunningGateway({ routes, rateLimit: { principal: rate, address: rate } }, engine);
-    });
-    after(() => gateway.stop());
+let gateway: RunningGateway;
+before(async () => {
+  gateway = await startRunningGateway({ routes, rateLimit: { principal: rate, address: rate } });
+});
+after(() => gateway.stop());
 
-    for (const [group, list] of Object.entries(cases)) {
-      describe(group, () => {
-        for (const [index, one] of list.entries()) {
-          const section = one.section.startsWith('RFC') ? one.section : `section ${one.section}`;
-          test(`${section}: ${one.rule}`, () => play(gateway, `${group}-${index}`, one));
-        }
-      });
+for (const [group, list] of Object.entries(cases)) {
+  describe(group, () => {
+    for (const [index, one] of list.entries()) {
+      const section = one.section.startsWith('RFC') ? one.section : `section ${one.section}`;
+      test(`${section}: ${one.rule}`, () => play(gateway, `${group}-${index}`, one));
     }
   });
 }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
 import { sendRaw, statuses } from './testing/raw-connection.ts';
-import { engines, type RunningGateway, startRunningGateway } from './testing/running-gateway.ts';
+import { type RunningGateway, startRunningGateway } from './testing/running-gateway.ts';
 
 let gateway: RunningGateway;
 let authorized: string;
@@ -48,16 +48,14 @@ test('clients that offer another protocol otherwise keep their connection', asyn
   assert.match(text, /connection: keep-alive\r\n/i);
 });
 
-for (const engine of engines) {
-  test(`the rest of an upload is read if the upstream cannot be reached, by ${engine}`, async (t) => {
-    const upstreams = { web: [`http://127.0.0.1:${await lastingPort()}`] };
-    const settings = { upstreams, maxBodyBytes: length, breaker: { volume: 1 } };
-    const alone = await startRunningGateway(settings, engine);
-    t.after(() => alone.stop());
-    const token = await alone.token();
-    const post = `POST /web/x HTTP/1.1\r\nHost: a\r\nAuthorization: Bearer ${token}\r\nContent-Length: ${length}\r\n\r\n${body}`;
-    // After the first failure, the breaker refuses them.
-    const { text } = await sendRaw(alone.port, post.repeat(3), { readLate: true, responses: 3 });
-    assert.deepEqual(statuses(text), [503, 503, 503]);
-  });
-}
+test('the rest of an upload is read if the upstream cannot be reached', async (t) => {
+  const upstreams = { web: [`http://127.0.0.1:${await lastingPort()}`] };
+  const settings = { upstreams, maxBodyBytes: length, breaker: { volume: 1 } };
+  const alone = await startRunningGateway(settings);
+  t.after(() => alone.stop());
+  const token = await alone.token();
+  const post = `POST /web/x HTTP/1.1\r\nHost: a\r\nAuthorization: Bearer ${token}\r\nContent-Length: ${length}\r\n\r\n${body}`;
+  // After the first failure, the breaker refuses them.
+  const { text } = await sendRaw(alone.port, post.repeat(3), { readLate: true, responses: 3 });
+  assert.deepEqual(statuses(text), [503, 503, 503]);
+});

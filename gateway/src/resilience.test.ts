@@ -3,7 +3,7 @@ import { afterEach, describe, test } from 'node:test';
 import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { type RecordingUpstream, type RequestHandler, startRecordingUpstream } from './testing/recording-upstream.ts';
-import { engines, type RunningGateway, startRunningGateway } from './testing/running-gateway.ts';
+import { type RunningGateway, startRunningGateway } from './testing/running-gateway.ts';
 
 const ok: RequestHandler = (request, response) => void request.resume().once('end', () => response.end('ok'));
 const breakOff: RequestHandler = (request) => void request.resume().once('end', () => request.socket.destroy());
@@ -34,14 +34,10 @@ afterEach(async () => {
 });
 
 /** A gateway with `count` instances of `web`. */
-async function start(
-  count: number,
-  settings: Record<string, unknown> = {},
-  engine?: 'dispatch' | 'proxy',
-): Promise<void> {
+async function start(count: number, settings: Record<string, unknown> = {}): Promise<void> {
   for (let index = 0; index < count; index++) upstreams.push(await startRecordingUpstream());
   const web = upstreams.map(({ url }) => url);
-  gateway = await startRunningGateway({ breaker, upstreams: { web }, ...settings }, engine);
+  gateway = await startRunningGateway({ breaker, upstreams: { web }, ...settings });
 }
 
 async function state(): Promise<State> {
@@ -55,37 +51,35 @@ async function state(): Promise<State> {
 const begun = (): number => upstreams.reduce((sum, upstream) => sum + upstream.started(), 0);
 
 describe('requests that fail at one instance are retried at another', () => {
-  for (const engine of engines) {
-    const failures: [name: string, answer: RequestHandler][] = [
-      ['breaks off', breakOff],
-      ['is not there behind it: 502', status(502)],
-      ['is overloaded: 503', status(503)],
-      ['waits in vain: 504', status(504)],
-    ];
-    for (const [name, failure] of failures) {
-      test(`by ${engine}: one that ${name}`, async () => {
-        await start(2, {}, engine);
-        upstreams[0]?.respondWith(failure);
-        for (let count = 0; count < 12; count++) assert.equal((await gateway.fetch('/web/x')).status, 200);
-        assert.ok((upstreams[0]?.started() ?? 0) > 0, 'the bad one was never asked');
-        assert.ok(gateway.logs.some((line) => line['attempts'] === 2 && line['status'] === 200));
-      });
-    }
-
-    test(`by ${engine}: one that hangs, within the timeout of one attempt`, async () => {
-      await start(2, { upstreamTimeoutMs: 200 }, engine);
-      upstreams[0]?.respondWith(() => {});
-      for (let count = 0; count < 6; count++) assert.equal((await gateway.fetch('/web/x')).status, 200);
-    });
-
-    test(`by ${engine}: a buffered body is sent once more`, async () => {
-      await start(2, {}, engine);
-      upstreams[0]?.respondWith(breakOff);
-      const init = { method: 'PUT', body: 'x'.repeat(50_000) };
-      for (let count = 0; count < 8; count++) assert.equal((await gateway.fetch('/web/x', init)).status, 200);
-      for (const { body } of upstreams.flatMap(({ received }) => received)) assert.equal(body.length, 50_000);
+  const failures: [name: string, answer: RequestHandler][] = [
+    ['breaks off', breakOff],
+    ['is not there behind it: 502', status(502)],
+    ['is overloaded: 503', status(503)],
+    ['waits in vain: 504', status(504)],
+  ];
+  for (const [name, failure] of failures) {
+    test(`one that ${name}`, async () => {
+      await start(2);
+      upstreams[0]?.respondWith(failure);
+      for (let count = 0; count < 12; count++) assert.equal((await gateway.fetch('/web/x')).status, 200);
+      assert.ok((upstreams[0]?.started() ?? 0) > 0, 'the bad one was never asked');
+      assert.ok(gateway.logs.some((line) => line['attempts'] === 2 && line['status'] === 200));
     });
   }
+
+  test('one that hangs, within the timeout of one attempt', async () => {
+    await start(2, { upstreamTimeoutMs: 200 });
+    upstreams[0]?.respondWith(() => {});
+    for (let count = 0; count < 6; count++) assert.equal((await gateway.fetch('/web/x')).status, 200);
+  });
+
+  test('a buffered body is sent once more', async () => {
+    await start(2);
+    upstreams[0]?.respondWith(breakOff);
+    const init = { method: 'PUT', body: 'x'.repeat(50_000) };
+    for (let count = 0; count < 8; count++) assert.equal((await gateway.fetch('/web/x', init)).status, 200);
+    for (const { body } of upstreams.flatMap(({ received }) => received)) assert.equal(body.length, 50_000);
+  });
 
   test('one that is down, for every method, because nothing was sent yet', async () => {
     await start(1);

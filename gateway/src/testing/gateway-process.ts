@@ -4,14 +4,13 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after } from 'node:test';
 import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
 import { z } from 'zod';
 import { hmacKey } from './running-gateway.ts';
 
 /** Key files of the processes that one test file starts. */
 const folder = mkdtempSync(join(tmpdir(), 'grapevine-gateway-main-'));
-after(() => rmSync(folder, { recursive: true }));
+process.once('exit', () => rmSync(folder, { recursive: true }));
 const jwksFile = join(folder, 'jwks.json');
 const edgeKeyFile = join(folder, 'edge.key');
 const key = { kty: 'oct', alg: 'HS256', kid: 'hs', k: hmacKey.toString('base64url') };

@@ -60,16 +60,16 @@ export const edgeKeys = fixedKey(createHash('sha256').update('edge key of the te
 /** The secret of the HS256 key with the id `hs`. */
 export const hmacKey = createHash('sha256').update('token key of the tests').digest();
 
-/** Tests that must pass with both engines run with each. */
-export const engines: readonly Engine[] = ['dispatch', 'proxy'];
+/** The engines for HTTP/1.1. Only the tests in `engine-contract/` run with each. */
+export const engines: readonly Engine[] = ['proxy', 'dispatch'];
 
 /**
  * Starts a real gateway on free ports with two recording upstreams. `settings` override the `gateway` section. `engine`
- * is used for all routes; `credentials` replace those of the tests; `points` replace rates in real time.
+ * is used for all routes by HTTP/1.1; `credentials` replace those of the tests; `points` replace rates in real time.
  */
 export async function startRunningGateway(
   { upstreams, ...settings }: { upstreams?: object; [option: string]: unknown } = {},
-  engine?: Engine,
+  engine: Engine = 'proxy',
   credentials?: OpenCredentials,
   points = memoryPoints,
 ): Promise<RunningGateway> {
@@ -90,7 +90,7 @@ export async function startRunningGateway(
   };
   const whole = configSchema.parse(input);
   const parsed = whole.gateway;
-  const routes = parsed.routes.map((route) => ({ ...route, engine: engine ?? route.engine }));
+  const routes = parsed.routes.map((route) => (route.engine === 'http2' ? route : { ...route, engine }));
   const config = { ...parsed, routes };
   const clock = new ManualClock();
   const logs: LogLine[] = [];

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { connect } from 'node:net';
 import { after, before, beforeEach, describe, test } from 'node:test';
 import { until } from '@grapevine/test/fixtures/until.ts';
-import { sendRaw, statuses } from './testing/raw-connection.ts';
-import type { RequestHandler } from './testing/recording-upstream.ts';
-import { engines, type RunningGateway, startRunningGateway } from './testing/running-gateway.ts';
+import { sendRaw, statuses } from '../testing/raw-connection.ts';
+import type { RequestHandler } from '../testing/recording-upstream.ts';
+import { engines, type RunningGateway, startRunningGateway } from '../testing/running-gateway.ts';
 
 const ok: RequestHandler = (request, response) => {
   request.resume().once('end', () => response.end('ok'));
