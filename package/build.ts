@@ -20,8 +20,12 @@ const output = join(root, `node_modules/.cache/package-${process.pid}`);
 /** Builds without git, such as the image's, get the commit as a variable. */
 const commit = process.env['GRAPEVINE_COMMIT'] || commitOf(root);
 
-/** What applications import, for browsers as well. */
-const libraries = { client: 'client/src/connect.ts', verifier: 'package/verifier.ts' };
+/** What applications import. */
+const libraries = [
+  { name: 'client', entry: 'client/src/connect.ts', platform: 'neutral' },
+  { name: 'client-for-node', entry: 'package/client-for-node.ts', platform: 'node' },
+  { name: 'verifier', entry: 'package/verifier.ts', platform: 'neutral' },
+] as const;
 /** Files that services read beside their code. */
 const assets = [
   'bff-web/graphiql/*.js',
@@ -40,11 +44,11 @@ await bundle({
   relocate: (code, path) =>
     code.replaceAll('import.meta.url', `new URL('../../${relative(root, path)}', import.meta.url)`),
 });
-for (const [name, entry] of Object.entries(libraries)) {
+for (const { name, entry, platform } of libraries) {
   await bundle({
     entries: { [name]: join(root, entry) },
     dir: output,
-    platform: 'neutral',
+    platform,
     shared: '[name]-[hash].js',
     relocate: (code) => code,
   });

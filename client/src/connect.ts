@@ -10,13 +10,13 @@
 import { Api, type ApiOptions, type CallOptions } from './api.ts';
 import { errorFrom, type GrapevineError } from './client-error.ts';
 import type { Job } from './job.ts';
-import type { SocketConstructor } from './live-connection.ts';
-import { draftOf, type Message, messageFields, messageFrom, type PublishOptions } from './message.ts';
-import { Outbox, type OutboxOptions, postOutbox, type RefusedMessage } from './outbox.ts';
+import { draftOf, type Message, type MessageData, messageFields, messageFrom, type PublishOptions } from './message.ts';
+import { Outbox, type OutboxOptions, type RefusedMessage } from './outbox.ts';
 import { OwnReads } from './own-reads.ts';
+import { type Copies, type Published, publishDraft, publishDrafts } from './publishing.ts';
 import { type GroupReport, type GroupSettings, Queue, type WorkOptions } from './queue.ts';
 import { unlessAborted } from './retry.ts';
-import { type Copies, type PageData, type PublishData, pageCall, publishCall } from './service-calls.ts';
+import { type SocketSource, Streams } from './streams.ts';
 import {
   type Erasure,
   type LiveMessage,
@@ -40,6 +40,7 @@ export type {
   Message,
   Outbox,
   OutboxOptions,
+  Published,
   PublishOptions,
   Queue,
   RefusedMessage,
@@ -50,23 +51,13 @@ export type {
 };
 
 export interface ConnectOptions extends ApiOptions {
-  /** Replaces the platform's `WebSocket`. Node 20 has none by itself. */
-  readonly WebSocket?: SocketConstructor;
+  /** Replaces the platform's `WebSocket`. */
+  readonly WebSocket?: SocketSource;
 }
 
-export interface PublishCallOptions extends PublishOptions {
-  /** Nodes that must have the message on disk before the call returns; 1 when absent. */
-  readonly acks?: number;
-  /** Whether fewer than `acks` nodes are an error, `TOO_FEW_COPIES`, which is retried like others. */
-  readonly requireAcks?: boolean;
+export interface PublishCallOptions extends PublishOptions, Copies {
   /** Ends the call. The message may have been stored. */
   readonly signal?: AbortSignal;
-}
-
-export interface Published {
-  readonly id: string;
-  /** Nodes that have the message on disk. */
-  readonly heldBy: number;
 }
 
 /** A message for `publishAll`. */
@@ -108,24 +99,28 @@ export interface Page<Body = unknown> {
 /** How long `publish` and reads retry, in milliseconds: a restarted server is back by then. */
 const retryForMs = 30_000;
 
-const publishing = `mutation ($input: PublishInput!) {
-  publish(input: $input) { message { id } heldBy consistencyToken } }`;
-/** Servers of release 0.1.0 do not know `newestPerKey`, so it is only sent if it is needed. */
-const pagingOf = (newestPerKey: boolean) =>
-  `query ($topic: String!, $first: Int, $after: String, $last: Int, $before: String, $consistencyToken: String) {
-  messages(topic: $topic, first: $first, after: $after, last: $last, before: $before, consistencyToken: $consistencyToken${newestPerKey ? ', newestPerKey: true' : ''}) {
+const paging = `query ($topic: String!, $first: Int, $after: String, $last: Int, $before: String, $newestPerKey: Boolean, $consistencyToken: String) {
+  messages(topic: $topic, first: $first, after: $after, last: $last, before: $before, newestPerKey: $newestPerKey, consistencyToken: $consistencyToken) {
     edges { node { ${messageFields} } }
     pageInfo { hasNextPage hasPreviousPage startCursor endCursor }
     consistencyToken } }`;
+interface PageData {
+  readonly messages: {
+    readonly edges: readonly { readonly node: MessageData }[];
+    readonly pageInfo: {
+      readonly hasNextPage: boolean;
+      readonly hasPreviousPage: boolean;
+      readonly startCursor: string | null;
+      readonly endCursor: string | null;
+    };
+    readonly consistencyToken: string;
+  };
+}
+
 const listingTopics = `query ($after: String) {
   topics(first: 100, after: $after) { edges { cursor node { name } } pageInfo { hasNextPage } } }`;
 const proving = `query ($id: ID!) { inclusionProof(id: $id) {
   id origin seq treeSize path entry head { origin size root hlc publicKey signature } } }`;
-
-/** Servers of release 0.2.0 do not know `requireAcks`, so it is only sent if it is needed. */
-function copiesOf(acks: number | undefined, requireAcks: boolean | undefined): Copies {
-  return { ...(acks === undefined ? {} : { acks }), ...(requireAcks === true ? { requireAcks } : {}) };
-}
 
 /** Opens nothing yet: connections are made when they are needed. */
 export function connect(options: ConnectOptions): Grapevine {
@@ -140,24 +135,17 @@ export class Grapevine {
   readonly #closing = new AbortController();
 
   constructor(options: ConnectOptions) {
-    this.#api = new Api(options, options.fetch !== undefined || options.WebSocket !== undefined);
+    this.#api = new Api(options);
     this.#reads = new OwnReads(this.#api.coverage);
-    this.#subscriptions = new Subscriptions(this.#api, options.WebSocket ?? globalThis.WebSocket);
+    this.#subscriptions = new Subscriptions(this.#api, new Streams(this.#api, options.WebSocket));
   }
 
   /** Publishes text, or another value as JSON. Retries safely: the message is stored once. */
   async publish(topic: string, body: unknown, options: PublishCallOptions = {}): Promise<Published> {
     const { acks, requireAcks, signal, ...rest } = options;
-    const input = { ...draftOf(topic, body, rest), ...copiesOf(acks, requireAcks) };
+    const draft = draftOf(topic, body, rest);
     await unlessAborted(this.#subscriptions.started(), signal);
-    const { publish } = await this.#api.graphql<PublishData>(
-      publishing,
-      { input },
-      this.#call(signal),
-      publishCall(input),
-    );
-    this.#api.coverage.add(publish.consistencyToken);
-    return { id: publish.message.id, heldBy: publish.heldBy };
+    return publishDraft(this.#api, draft, { acks, requireAcks }, this.#call(signal));
   }
 
   /**
@@ -166,11 +154,11 @@ export class Grapevine {
    */
   async publishAll(
     messages: readonly Publication[],
-    { acks, requireAcks, signal }: Pick<PublishCallOptions, 'acks' | 'requireAcks' | 'signal'> = {},
+    { signal, ...copies }: Pick<PublishCallOptions, 'acks' | 'requireAcks' | 'signal'> = {},
   ): Promise<readonly PublishResult[]> {
     const drafts = messages.map(({ topic, body, ...options }) => draftOf(topic, body, options));
     await unlessAborted(this.#subscriptions.started(), signal);
-    const results = await postOutbox(this.#api, drafts, this.#call(signal), copiesOf(acks, requireAcks));
+    const results = await publishDrafts(this.#api, drafts, copies, this.#call(signal));
     return results.map(({ id, error }) =>
       id === undefined ? { error: errorFrom(error, 'The message was refused.') } : { id },
     );
@@ -181,7 +169,7 @@ export class Grapevine {
    * at any node. Ends with the loop, or with `signal`.
    */
   subscribe<Body = unknown>(topic: string, options: SubscribeOptions = {}): Subscription<LiveMessage<Body>> {
-    return this.#subscriptions.follow<Body>(topic, options);
+    return this.#subscriptions.messages<Body>(topic, options);
   }
 
   /**
@@ -194,11 +182,10 @@ export class Grapevine {
 
   /** A page of a topic. It includes everything that this client published before. */
   async messages<Body = unknown>(topic: string, options: PageOptions = {}): Promise<Page<Body>> {
-    const { signal, newestPerKey = false, ...bounds } = options;
+    const { signal, ...selection } = options;
     const { edges, pageInfo, consistencyToken } = await this.#reads.read(async (required, call) => {
-      const variables = { ...bounds, topic, consistencyToken: required };
-      const query = pagingOf(newestPerKey);
-      const { messages } = await this.#api.graphql<PageData>(query, variables, call, pageCall(variables, newestPerKey));
+      const variables = { ...selection, topic, consistencyToken: required };
+      const { messages } = await this.#api.graphql<PageData>(paging, variables, call);
       this.#api.coverage.add(messages.consistencyToken, required);
       return messages;
     }, this.#call(signal));

@@ -22,6 +22,12 @@ export type SocketConstructor = new (url: string, protocols: string[]) => Socket
 
 /** Subscriptions on one connection: the server's limit. */
 const maxSubscriptions = 100;
+/**
+ * The server closes a connection whose client sends more than 200 messages at once, or more than 20 a second. The client stays below that, because
+ * the network can bunch messages together.
+ */
+const messageBurst = 180;
+const messagesPerSecond = 18;
 /** The client pings the server in this interval, in milliseconds. A connection without a response until the next ping is lost. */
 const pingMs = 15_000;
 
@@ -46,6 +52,9 @@ export class LiveConnection {
   #refuse: (error: GrapevineError) => void = () => undefined;
   #lastId = 0;
   #isLost = false;
+  /** Messages that could be sent at `#countedMs`: a token bucket. */
+  #allowance = messageBurst;
+  #countedMs = Date.now();
 
   /** Browsers cannot set headers on a WebSocket, so the token is offered as a second subprotocol. */
   constructor(Socket: SocketConstructor, url: string, token: string) {
@@ -62,21 +71,28 @@ export class LiveConnection {
     globalThis.addEventListener?.('pagehide', this.#leave);
   }
 
-  /** Whether it can carry another subscription. */
+  get isLost(): boolean {
+    return this.#isLost;
+  }
+
+  /** Whether it can begin another subscription, and still end all of them at once. */
   get hasRoom(): boolean {
-    return !this.#isLost && this.#listeners.size < maxSubscriptions;
+    const { size } = this.#listeners;
+    return size < maxSubscriptions && this.#spend(0) >= size + 2;
   }
 
   /** Starts a subscription and returns a function that ends it. */
   subscribe(query: string, variables: object, listener: Listener): () => void {
     const id = String(++this.#lastId);
     this.#listeners.set(id, listener);
+    this.#spend(1);
     this.ready.then(
       () => this.#listeners.has(id) && this.#send({ id, type: 'subscribe', payload: { query, variables } }),
       () => undefined,
     );
     return () => {
       if (!this.#listeners.delete(id) || this.#isLost) return;
+      this.#spend(1);
       if (this.#listeners.size === 0) this.close();
       else this.ready.then(() => this.#send({ id, type: 'complete' })).catch(() => undefined);
     };
@@ -89,6 +105,15 @@ export class LiveConnection {
   close(): void {
     this.#socket.close(1000);
     this.#lose();
+  }
+
+  /** Counts messages to the server. Returns how many more can be sent now. */
+  #spend(messages: number): number {
+    const nowMs = Date.now();
+    const refill = (Math.max(0, nowMs - this.#countedMs) * messagesPerSecond) / 1_000;
+    this.#allowance = Math.min(messageBurst, this.#allowance + refill) - messages;
+    this.#countedMs = nowMs;
+    return this.#allowance;
   }
 
   #take(text: string, ready: () => void): void {

@@ -70,3 +70,13 @@ test('invalid times are refused with the name of their option', () => {
 test('a delay that has passed means now', () => {
   assert.deepEqual(draftOf('jobs', 'x', { delayMs: -5 }).headers, { 'grapevine-delay-ms': '0' });
 });
+
+test('null counts as an absent option', () => {
+  const options = { key: null, headers: null, contentType: null, deliverAt: null, idempotencyKey: 'once' };
+  assert.deepEqual(draftOf('orders', 4, options), {
+    topic: 'orders',
+    body: '4',
+    contentType: 'application/json',
+    idempotencyKey: 'once',
+  });
+});

@@ -39,7 +39,7 @@ export interface PublishOptions {
   readonly priority?: 'high' | 'normal' | 'low';
 }
 
-/** A publish in the form that both APIs take. */
+/** A message in the form in which it is sent, and stored in an outbox. */
 export interface Draft extends Omit<PublishOptions, 'deliverAt' | 'delayMs' | 'cron' | 'timezone' | 'priority'> {
   readonly topic: string;
   /** Text; other values are sent as JSON. */
@@ -48,19 +48,23 @@ export interface Draft extends Omit<PublishOptions, 'deliverAt' | 'delayMs' | 'c
 }
 
 const json = 'application/json';
-const optionNames: readonly string[] = [
-  'key',
-  'headers',
-  'contentType',
-  'idempotencyKey',
-  'deliverAt',
-  'delayMs',
-  'cron',
-  'timezone',
-  'priority',
-] satisfies (keyof PublishOptions)[];
+const optionNames = Object.keys({
+  key: true,
+  headers: true,
+  contentType: true,
+  idempotencyKey: true,
+  deliverAt: true,
+  delayMs: true,
+  cron: true,
+  timezone: true,
+  priority: true,
+} satisfies Record<keyof PublishOptions, true>);
 
-export function draftOf(topic: string, body: unknown, options: PublishOptions): Draft {
+export function draftOf(topic: string, body: unknown, given: PublishOptions): Draft {
+  // Programs without types also pass null for an absent option.
+  const options: PublishOptions = Object.fromEntries(
+    Object.entries(given).filter(([, value]) => value !== undefined && value !== null),
+  );
   const { deliverAt, delayMs, cron, timezone, priority, ...rest } = options;
   requireKnown(options);
   requireTimes(options);
@@ -79,8 +83,7 @@ export function draftOf(topic: string, body: unknown, options: PublishOptions): 
 
 /** The server would reject a misspelt option too, but with a long error, and for an outbox only much later. */
 function requireKnown(options: PublishOptions): void {
-  const [name] =
-    Object.entries(options).find(([one, value]) => value !== undefined && !optionNames.includes(one)) ?? [];
+  const name = Object.keys(options).find((one) => !optionNames.includes(one));
   if (name !== undefined) throw new TypeError(`Found the unknown option ${name}; expected ${optionNames.join(', ')}.`);
 }
 
@@ -120,32 +123,26 @@ function kindOf(value: unknown): string {
   return Object.prototype.toString.call(value).slice('[object '.length, -1);
 }
 
-/** The fields of a message that `messageFrom` reads. */
-export const messageFields = 'id topic author body contentType headers key createdAt';
-
-/** A message as the GraphQL API returns it. */
-export interface MessageData {
-  readonly id: string;
-  readonly topic: string;
-  readonly author: string;
-  readonly body: string;
-  readonly contentType: string;
-  readonly headers: Readonly<Record<string, string>> | null;
+/** A message as the APIs return it. */
+export interface MessageData extends Omit<Message<string>, 'headers' | 'key' | 'endsKey' | 'createdAt'> {
+  readonly headers: Message['headers'] | null;
+  /** Without a key, GraphQL sends null, and the API for services empty text. */
   readonly key: string | null;
-  /** An ISO 8601 time, or milliseconds since 1970. */
-  readonly createdAt: string | number;
+  /** An ISO 8601 time. */
+  readonly createdAt: string;
 }
 
-/** A message as the API for services returns it. */
-export interface ServiceMessage extends Omit<MessageData, 'key'> {
-  /** Empty if there is none. */
-  readonly key: string;
-}
-
-export function messageDataOf(message: ServiceMessage): MessageData {
-  const { id, topic, author, body, contentType, headers, key, createdAt } = message;
-  return { id, topic, author, body, contentType, headers, key: key || null, createdAt };
-}
+/** The GraphQL selection that returns `MessageData`. */
+export const messageFields = Object.keys({
+  id: true,
+  topic: true,
+  author: true,
+  createdAt: true,
+  contentType: true,
+  key: true,
+  headers: true,
+  body: true,
+} satisfies Record<keyof MessageData, true>).join(' ');
 
 export function messageFrom<Body>(data: MessageData): Message<Body> {
   // Copying `data` as a whole would take several times as long.
@@ -157,8 +154,8 @@ export function messageFrom<Body>(data: MessageData): Message<Body> {
     body: parsedBody(body, contentType) as Body,
     contentType,
     headers: headers ?? {},
-    key: key ?? undefined,
-    endsKey: key !== null && body === '',
+    key: key || undefined,
+    endsKey: Boolean(key) && body === '',
     createdAt: new Date(createdAt),
   };
 }

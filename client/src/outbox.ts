@@ -1,9 +1,9 @@
-import type { Api, CallOptions } from './api.ts';
+import type { Api } from './api.ts';
 import { errorFrom, type GrapevineError } from './client-error.ts';
 import { type Draft, draftOf, type PublishOptions } from './message.ts';
 import { browserStorage, type OutboxStorage } from './outbox-storage.ts';
+import { publishDrafts } from './publishing.ts';
 import { pause, pauseMs } from './retry.ts';
-import type { Copies } from './service-calls.ts';
 import type { Subscriptions } from './subscriptions.ts';
 
 /** A message that the cluster refused for good, and why. */
@@ -33,26 +33,6 @@ const placeDigits = 16;
 interface Stored {
   readonly key: string;
   readonly draft: Draft;
-}
-
-interface Result {
-  readonly id?: string;
-  readonly error?: { readonly code: string; readonly detail: string; readonly retryable: boolean };
-}
-
-/** Publishes messages in order, all in one request. Returns the results in the same order. */
-export async function postOutbox(
-  api: Api,
-  items: readonly Draft[],
-  options: CallOptions,
-  copies: Copies = {},
-): Promise<readonly Result[]> {
-  const query = Object.entries(copies).map(([name, value]) => `${name}=${value}`);
-  const path = `/mobile/v1/outbox${query.length === 0 ? '' : `?${query.join('&')}`}`;
-  const response = await api.post(path, { items }, options);
-  const { results, token } = response as { results: readonly Result[]; token?: string };
-  if (token !== undefined) api.coverage.add(token);
-  return results;
 }
 
 /**
@@ -144,7 +124,7 @@ export class Outbox {
     if (stored.length === 0 || signal.aborted) return false;
     const items = stored.map(({ draft }) => draft);
     await this.#subscriptions.started();
-    const results = await postOutbox(this.#api, items, { signal, retryForMs: 0 });
+    const results = await publishDrafts(this.#api, items, {}, { signal, retryForMs: 0 });
     let failure: GrapevineError | undefined;
     for (const [i, { key, draft }] of stored.entries()) {
       const { id, error } = results[i] ?? {};

@@ -49,13 +49,13 @@ test('receives the rest of a response that has begun, to hand back its jobs', as
       settled.push(...JSON.parse(String(init?.body)).settlements);
       return Response.json({ results: [] });
     }
-    const json = async () => {
+    const text = async () => {
       stop.abort();
       t.mock.timers.tick(5_000);
       init?.signal?.throwIfAborted();
-      return { jobs: [jobOf(1)] };
+      return JSON.stringify({ jobs: [jobOf(1)] });
     };
-    return Object.assign(new Response(), { json });
+    return Object.assign(new Response(), { text });
   };
   const queue = connect({ url: 'http://gateway.invalid', token: 'token', fetch: post }).queue('invoices');
   await queue.work(() => assert.fail('no job starts after the end'), { signal: stop.signal });

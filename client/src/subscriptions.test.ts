@@ -13,22 +13,26 @@ const failure = (code) => ({ message: code, extensions: { code } });
 /** Its server loses every message that it acknowledges. `server.fault` makes HTTP requests fail. */
 function start(context) {
   context.mock.timers.enable({ apis: ['setTimeout', 'Date'] });
-  const server = { fault: undefined, requests: 0, subscribers: [] };
+  const server = { fault: undefined, requests: 0, subscribers: [], sockets: [] };
   const fetch = async (_url, { body }) => {
     server.requests++;
     if (server.fault === 'CONNECTION_FAILED') throw new TypeError('Failed to fetch');
-    const { input, consistencyToken = present } = JSON.parse(body).variables;
+    const { items, variables } = JSON.parse(body);
+    if (items) return Response.json({ results: [{ id: '1', heldBy: 1 }], token: withLost });
+    const { consistencyToken = present } = variables;
     const code = server.fault ?? (decodeToken(consistencyToken).has(lost) ? 'NOT_YET' : undefined);
     if (code !== undefined) return Response.json({ errors: [failure(code)] });
-    if (input) return Response.json({ data: { publish: { message: {}, consistencyToken: withLost } } });
     return Response.json({ data: { messages: { edges: [], pageInfo: {}, consistencyToken: present } } });
   };
   class WebSocket {
     readyState = 1;
+    received = 0;
     constructor() {
+      server.sockets.push(this);
       queueMicrotask(() => this.onopen());
     }
     send(text) {
+      this.received++;
       const { type, id } = JSON.parse(text);
       const send = (type, payload) => this.onmessage({ data: JSON.stringify({ id, type, payload }) });
       if (type === 'connection_init') send('connection_ack');
@@ -60,7 +64,7 @@ test('after a message was lost, one read says so and all others succeed', async 
   const errors = (await reads).flatMap(({ reason }) => reason ?? []);
   assert.equal(errors.length, 1);
   assert.match(`${errors[0].code}: ${errors[0].message}`, /^NOT_YET: .* lost with its disk/);
-  server.subscribers[0].send('next', { data: { messageErased: { id: '1', consistencyToken: withLost } } });
+  server.subscribers[0].send('next', { data: { event: { id: '1', consistencyToken: withLost } } });
   await erased;
   const read = client.messages('news');
   await pass(60);
@@ -123,4 +127,23 @@ test('close during an outage ends all requests, and does not report a connection
   assert.equal(server.requests, requests);
   assert.deepEqual([(await next).done, (await unread.next()).done], [true, true]);
   assert.deepEqual(reported, ['CONNECTION_FAILED']);
+});
+
+test('many short subscriptions beside a long one stay below the rate of messages that the server allows', async (context) => {
+  const { server, client, pass } = start(context);
+  void client.subscribe('long').next();
+  for (let i = 0; i < 150; i++) {
+    const short = client.subscribe('short', { since: present });
+    void short.next();
+    await turn();
+    await short.return();
+  }
+  await pass(1);
+  assert.equal(server.subscribers.length, 151);
+  assert.ok(server.sockets.every(({ received }) => received <= 200));
+  await pass(10);
+  const { length } = server.sockets;
+  void client.subscribe('later').next();
+  await pass(1);
+  assert.equal(server.sockets.length, length, 'the first connection has room again');
 });

@@ -1,11 +1,9 @@
 import type { Api } from './api.ts';
 import { GrapevineError } from './client-error.ts';
-import { LiveConnection, type SocketConstructor } from './live-connection.ts';
 import { type Message, type MessageData, messageFields, messageFrom } from './message.ts';
 import { oneByOne } from './one-by-one.ts';
-import { pause, pauseMs, reasonOf, unlessAborted } from './retry.ts';
-import type { ServiceApi } from './service-api.ts';
-import { type PageData, pageCall } from './service-calls.ts';
+import { pause, pauseMs } from './retry.ts';
+import type { Streams } from './streams.ts';
 
 export interface SubscribeOptions {
   /** Start after this place, for example the `consistencyToken` of a page. The present when absent. */
@@ -36,78 +34,40 @@ export interface Erasure {
   readonly consistencyToken: string;
 }
 
-/** A kind of subscription, and how its events become the items of the loop. */
-interface Feed<Event extends { readonly consistencyToken: string }, Item> {
-  readonly field: string;
-  /** Arguments in addition to those of every feed. */
-  readonly options?: string;
-  readonly selection: string;
-  readonly itemOf: (event: Event) => Item;
-  /** Only of feeds that the API for services has too, with the same events. */
-  readonly service?: { readonly newestPerKey?: true };
-}
-
-interface Place {
-  readonly topic: string;
-  readonly since: string;
-}
-
-/** Receives the events of one subscription; see `Listener`. */
-interface FeedListener<Event> {
-  readonly next: (event: Event, size: number) => void;
-  readonly end: (error?: GrapevineError) => void;
-  /** The subscription is open. */
-  readonly start: () => void;
-  /** See `ServiceListener`. */
-  readonly room: () => Promise<void> | undefined;
-}
-
-interface OpenFeed<Event> {
-  /** Whether the server holds messages back while there is no room. */
-  readonly canHold: boolean;
-  /** Starts a subscription and returns a function that ends it. */
-  readonly open: (place: Place, token: string, listener: FeedListener<Event>) => () => void;
-}
-
-/** The attempts to connect again, which subscriptions share. */
-interface Reconnection {
-  readonly done: Promise<void>;
-  readonly stop: AbortController;
-  /** Subscriptions that wait for it. */
-  waiting: number;
-}
-
-interface MessageEvent {
-  readonly message: MessageData;
+/** Every event says where a subscription continues after it. */
+interface Resumable {
   readonly consistencyToken: string;
 }
 
-const messages = <Body>(newestPerKey: boolean): Feed<MessageEvent, LiveMessage<Body>> => ({
-  field: 'messageAdded',
-  // Servers of release 0.1.0 do not know the argument.
-  options: newestPerKey ? ', newestPerKey: true' : '',
-  selection: `message { ${messageFields} }`,
-  itemOf: ({ message, consistencyToken }) => ({ ...messageFrom<Body>(message), consistencyToken }),
-  service: newestPerKey ? { newestPerKey } : {},
-});
-const erasures: Feed<Erasure, Erasure> = { field: 'messageErased', selection: 'id', itemOf: (event) => event };
+/** A kind of subscription, and how its events become the items of the loop. */
+export interface Feed<Event extends Resumable, Item> {
+  /** A GraphQL subscription with the variables `topic` and `since`, whose only field has the alias `event`. */
+  readonly query: string;
+  readonly itemOf: (event: Event) => Item;
+}
 
-/**
- * Messages that wait for the application, and their characters. When there are more, the subscription pauses and resumes from
- * its last token: a slow reader needs little memory and loses nothing.
- */
-const maxWaiting = 1_000;
-const maxWaitingCharacters = 4 * 1024 * 1024;
-/** How long the API for services holds messages back for a slow reader before the subscription pauses, in milliseconds: most continue sooner. */
-const maxHoldMs = 5_000;
+/** Returns the query of a feed of messages with these fields. */
+export function messagesQuery(fields: string): string {
+  return `subscription ($topic: String!, $since: String, $newestPerKey: Boolean) {
+  event: messageAdded(topic: $topic, since: $since, newestPerKey: $newestPerKey) { message { ${fields} } consistencyToken } }`;
+}
 
-/** After this long, a connection counts as stable: when it is lost, the first retry comes soon again. In milliseconds. */
-const stableMs = 30_000;
+const messageFeed: Feed<Resumable & { readonly message: MessageData }, LiveMessage> = {
+  query: messagesQuery(messageFields),
+  itemOf: ({ message, consistencyToken }) => ({ ...messageFrom(message), consistencyToken }),
+};
 
-/** The API for services has not accepted a subscription. GraphQL then does, or explains why not. */
-const notAccepted = new GrapevineError('UNAVAILABLE', 'The subscription was not accepted.');
+const erasureFeed: Feed<Erasure, Erasure> = {
+  query: `subscription ($topic: String!, $since: String) {
+  event: messageErased(topic: $topic, since: $since) { id consistencyToken } }`,
+  itemOf: (event) => event,
+};
 
-const notAvailable = new GrapevineError('UNAVAILABLE', 'The API for services accepts no subscriptions at the moment.');
+interface FeedVariables {
+  readonly topic: string;
+  readonly since: string;
+  readonly newestPerKey: boolean | undefined;
+}
 
 const present = `query ($topic: String!, $consistencyToken: String) {
   messages(topic: $topic, last: 1, consistencyToken: $consistencyToken) { consistencyToken } }`;
@@ -144,44 +104,33 @@ class StartPosition {
   }
 }
 
-/**
- * All subscriptions of a client share one connection: by HTTP/2 to the API for services if possible, otherwise a WebSocket (another one per 100
- * subscriptions).
- */
+/** The subscriptions of a client. Each continues after its last event when its stream has ended, so it loses and repeats nothing. */
 export class Subscriptions {
   readonly #api: Api;
-  readonly #socket: SocketConstructor | undefined;
+  readonly #streams: Streams;
   readonly #open = new Set<AbortController>();
   readonly #starting = new Set<StartPosition>();
-  #connections: LiveConnection[] = [];
-  #reconnecting: Reconnection | undefined;
-  #reconnects = 0;
-  #connectedMs = 0;
 
-  constructor(api: Api, socket: SocketConstructor | undefined) {
+  constructor(api: Api, streams: Streams) {
     this.#api = api;
-    this.#socket = socket;
+    this.#streams = streams;
   }
 
-  /**
-   * The messages of a topic from its start on, each once, across lost connections. Throws only errors that a retry cannot
-   * solve.
-   */
-  follow<Body>(topic: string, options: SubscribeOptions): Subscription<LiveMessage<Body>> {
-    return this.#follow(messages<Body>(options.newestPerKey ?? false), topic, options);
+  messages<Body>(topic: string, options: SubscribeOptions): Subscription<LiveMessage<Body>> {
+    return this.follow(messageFeed, topic, options) as Subscription<LiveMessage<Body>>;
   }
 
-  /** The messages of a topic that are erased from its start on. */
   erasures(topic: string, options: SubscribeOptions): Subscription<Erasure> {
-    return this.#follow(erasures, topic, options);
+    return this.follow(erasureFeed, topic, options);
   }
 
-  #follow<Event extends { readonly consistencyToken: string }, Item>(
+  /** The items of a feed from its start on, across lost connections. Throws only errors that a retry cannot solve. */
+  follow<Event extends Resumable, Item>(
     feed: Feed<Event, Item>,
     topic: string,
-    { since, signal }: SubscribeOptions,
+    { since, signal, newestPerKey }: SubscribeOptions,
   ): Subscription<Item> {
-    if (feed.service === undefined || this.#api.services === undefined) this.#requireSocket();
+    void this.#streams.requireSocket();
     const ended = new AbortController();
     const start = new StartPosition(since, () => this.#present(topic, ended.signal));
     const end = (): void => ended.abort();
@@ -206,7 +155,7 @@ export class Subscriptions {
     );
     // The loop throws the same error, so applications need not wait for this.
     ready.catch(() => undefined);
-    const items = oneByOne(this.#read(feed, topic, position, ended), ended.signal);
+    const items = oneByOne(this.#read(feed, { topic, newestPerKey }, position, ended), ended.signal);
     // A generator would wait for its next item before it returns.
     const finish = items.return.bind(items);
     items.return = (value) => {
@@ -233,14 +182,14 @@ export class Subscriptions {
     for (const subscription of this.#open) subscription.abort();
   }
 
-  async *#read<Event extends { readonly consistencyToken: string }, Item>(
+  async *#read<Event extends Resumable, Item>(
     feed: Feed<Event, Item>,
-    topic: string,
+    variables: Omit<FeedVariables, 'since'>,
     position: Promise<string>,
     ended: AbortController,
   ): AsyncGenerator<readonly Item[], void> {
     try {
-      yield* this.#resumed(feed, { topic, since: await position }, ended.signal);
+      yield* this.#resumed(feed, { ...variables, since: await position }, ended.signal);
     } catch (error) {
       if (!ended.signal.aborted) throw error;
     } finally {
@@ -248,31 +197,33 @@ export class Subscriptions {
     }
   }
 
-  async *#resumed<Event extends { readonly consistencyToken: string }, Item>(
-    feed: Feed<Event, Item>,
-    { topic, since }: Place,
+  async *#resumed<Event extends Resumable, Item>(
+    { query, itemOf }: Feed<Event, Item>,
+    { since, ...variables }: FeedVariables,
     signal: AbortSignal,
   ): AsyncGenerator<readonly Item[], void> {
-    let services = this.#api.services;
+    const { connection, coverage } = this.#api;
+    const onConnected = (): void => {
+      if (!signal.aborted) connection.works(signal);
+    };
     let wasRefused = false;
     for (let attempt = 0; ; ) {
       try {
         // Servers confirm a subscription before they ask a node, if at all. Without this read, each retry would count as the end of the outage.
-        if (wasRefused) await this.#endOf(topic, undefined, signal);
+        if (wasRefused) await this.#endOf(variables.topic, undefined, signal);
         wasRefused = false;
-        for await (const events of this.#events(feed, { topic, since }, signal, services)) {
+        const stream = this.#streams.read<{ event: Event }>(query, { ...variables, since }, signal, onConnected);
+        for await (const results of stream) {
           attempt = 0;
-          since = events[events.length - 1]?.consistencyToken ?? since;
-          this.#api.coverage.advance(signal, since);
-          yield events.map(feed.itemOf);
+          since = results[results.length - 1]?.event.consistencyToken ?? since;
+          coverage.advance(signal, since);
+          yield results.map(({ event }) => itemOf(event));
         }
       } catch (error) {
         if (signal.aborted || !(error instanceof GrapevineError) || !error.retryable) throw error;
-        services = error === notAccepted ? undefined : this.#api.services;
-        if (error === notAccepted) continue;
-        this.#api.connection.fails(signal, error);
+        connection.fails(signal, error);
         wasRefused = error.code !== 'CONNECTION_FAILED';
-        await (wasRefused ? pause(pauseMs(attempt++, error), signal) : this.#reconnected(signal));
+        await (wasRefused ? pause(pauseMs(attempt++, error), signal) : this.#streams.reconnected(signal));
       }
     }
   }
@@ -289,199 +240,7 @@ export class Subscriptions {
 
   async #endOf(topic: string, consistencyToken: string | undefined, signal: AbortSignal): Promise<string> {
     const variables = { topic, consistencyToken };
-    const call = pageCall({ ...variables, last: 1 }, false);
-    const { messages } = await this.#api.graphql<PageData>(present, variables, { signal, retryForMs: 0 }, call);
-    return messages.consistencyToken;
-  }
-
-  /**
-   * Events until more wait than are allowed, those that wait together in one list; returns once those are read. Throws when the connection
-   * is lost or `signal` aborted.
-   */
-  async *#events<Event extends { readonly consistencyToken: string }>(
-    feed: Feed<Event, unknown>,
-    place: Place,
-    signal: AbortSignal,
-    services: ServiceApi | undefined,
-  ): AsyncGenerator<readonly Event[], void> {
-    let waiting: Event[] = [];
-    let characters = 0;
-    let ending: { readonly error?: GrapevineError } | undefined;
-    let wake = (): void => undefined;
-    const token = await unlessAborted(this.#api.credentials.token(), signal);
-    const { open, canHold } = await this.#route(feed, services);
-    if (!canHold && this.#socket === undefined) await this.#explainRefusal(place, signal);
-    const isFull = (): boolean => waiting.length >= maxWaiting || characters >= maxWaitingCharacters;
-    /** Ends the subscription until everything that waits is read. */
-    const pauseUntilRead = (): void => {
-      ending ??= {};
-      stop();
-      wake();
-    };
-    let makeRoom = (): void => undefined;
-    const listener: FeedListener<Event> = {
-      next: (event, size) => {
-        waiting.push(event);
-        characters += size;
-        if (isFull() && !canHold) pauseUntilRead();
-        wake();
-      },
-      start: () => {
-        if (!signal.aborted) this.#api.connection.works(signal);
-      },
-      room: () => {
-        if (!isFull()) return undefined;
-        const timer = setTimeout(pauseUntilRead, maxHoldMs);
-        return new Promise((resolve) => {
-          makeRoom = () => {
-            clearTimeout(timer);
-            resolve();
-          };
-        });
-      },
-      end: (error = new GrapevineError('UNAVAILABLE', 'The server ended the subscription.')) => {
-        ending ??= { error };
-        wake();
-      },
-    };
-    // Nothing waits between finding room on a connection and taking it, or others would take the same room.
-    const stop = open(place, token, listener);
-    // At once: the application may not ask for another message.
-    const abort = (): void => {
-      stop();
-      wake();
-    };
-    signal.addEventListener('abort', abort);
-    try {
-      for (;;) {
-        if (signal.aborted) throw reasonOf(signal);
-        if (waiting.length > 0) {
-          const events = waiting;
-          waiting = [];
-          characters = 0;
-          makeRoom();
-          yield events;
-        } else if (ending === undefined) {
-          await new Promise<void>((resolve) => {
-            wake = resolve;
-          });
-        } else {
-          if (ending.error === undefined) return;
-          throw ending.error;
-        }
-      }
-    } finally {
-      signal.removeEventListener('abort', abort);
-      stop();
-      makeRoom();
-    }
-  }
-
-  /** Returns how to open a subscription where this is possible now. An open WebSocket carries all of them. */
-  async #route<Event extends { readonly consistencyToken: string }>(
-    feed: Feed<Event, unknown>,
-    services: ServiceApi | undefined,
-  ): Promise<OpenFeed<Event>> {
-    const { field, selection, options = '', service } = feed;
-    const hasSocket = this.#connections.some(({ hasRoom }) => hasRoom);
-    if (service !== undefined && services !== undefined && !hasSocket && (await services.isReady())) {
-      const open: OpenFeed<Event>['open'] = (place, token, { start, next, end, room }) => {
-        let isAccepted = false;
-        return services.subscribe({ ...place, ...service }, token, {
-          start: () => {
-            isAccepted = true;
-            this.#connectedMs = Date.now();
-            start();
-          },
-          next: (response, size) => next(response as Event, size),
-          end: (error) => end(isAccepted ? error : notAccepted),
-          room,
-        });
-      };
-      return { canHold: true, open };
-    }
-    const subscription = `subscription ($topic: String!, $since: String) {
-      ${field}(topic: $topic, since: $since${options}) { ${selection} consistencyToken } }`;
-    const open: OpenFeed<Event>['open'] = (place, token, { start, next, end }) => {
-      const connection = this.#connection(token);
-      connection.ready.then(start, () => undefined);
-      return connection.subscribe(subscription, place, {
-        next: (data, size) => next((data as Readonly<Record<string, Event>>)[field] as Event, size),
-        end,
-      });
-    };
-    return { canHold: false, open };
-  }
-
-  /**
-   * On platforms without a WebSocket, only the API for services has subscriptions. Throws why it does not accept one now: the error of the same
-   * request to GraphQL, or one that leads to a retry, for example while that API is being restarted.
-   */
-  async #explainRefusal({ topic, since }: Place, signal: AbortSignal): Promise<never> {
-    await this.#api.graphql(present, { topic, consistencyToken: since }, { signal, retryForMs: 0 });
-    if (this.#api.services?.isSupported !== true) this.#requireSocket();
-    throw notAvailable;
-  }
-
-  #connection(token: string): LiveConnection {
-    this.#connections = this.#connections.filter(({ hasRoom }) => hasRoom);
-    const open = this.#connections[0];
-    if (open !== undefined) return open;
-    const connection = new LiveConnection(this.#requireSocket(), this.#api.socketUrl, token);
-    this.#connections.push(connection);
-    connection.ready.then(
-      () => {
-        this.#connectedMs = Date.now();
-      },
-      () => undefined,
-    );
-    return connection;
-  }
-
-  /** Resolves when there is a connection again. All subscriptions wait for the same attempts, which end with the last of them. */
-  async #reconnected(signal: AbortSignal): Promise<void> {
-    if (this.#reconnecting === undefined) {
-      const stop = new AbortController();
-      this.#reconnecting = { done: this.#reconnect(stop.signal), stop, waiting: 0 };
-    }
-    const reconnection = this.#reconnecting;
-    reconnection.waiting++;
-    try {
-      await unlessAborted(reconnection.done, signal);
-    } finally {
-      if (--reconnection.waiting === 0) {
-        reconnection.stop.abort();
-        this.#reconnecting = undefined;
-      }
-    }
-  }
-
-  /** Throws what a retry cannot solve, and when `signal` is aborted. */
-  async #reconnect(signal: AbortSignal): Promise<void> {
-    if (Date.now() - this.#connectedMs > stableMs) this.#reconnects = 0;
-    let last: unknown;
-    for (;;) {
-      try {
-        // Before any request: a page that is being left would otherwise not get into the back/forward cache.
-        await pause(pauseMs(this.#reconnects++, last), signal);
-        // Browsers hide why a WebSocket was refused. This request gets the reason, and a new token if the last one has expired.
-        await this.#api.graphql('{ __typename }', {}, { signal, retryForMs: 0 });
-        if (this.#socket === undefined || (await this.#api.services?.isReady())) {
-          this.#connectedMs = Date.now();
-          return;
-        }
-        const connection = this.#connection(await unlessAborted(this.#api.credentials.token(), signal));
-        await unlessAborted(connection.ready, signal).finally(() => signal.aborted && connection.closeIfUnused());
-        return;
-      } catch (error) {
-        if (!(error instanceof GrapevineError) || !error.retryable) throw error;
-        last = error;
-      }
-    }
-  }
-
-  #requireSocket(): SocketConstructor {
-    if (this.#socket !== undefined) return this.#socket;
-    throw new TypeError('This platform has no WebSocket. Pass one to connect(), for example that of the package ws.');
+    const data = await this.#api.graphql<{ messages: Resumable }>(present, variables, { signal, retryForMs: 0 });
+    return data.messages.consistencyToken;
   }
 }

@@ -27,7 +27,7 @@ export class TopicState<Body = unknown> {
    */
   async *changes({ signal }: { readonly signal?: AbortSignal } = {}): AsyncGenerator<LiveMessage<Body>, void> {
     const options = { since: this.#since, signal, newestPerKey: true };
-    for await (const message of this.#subscriptions.follow<Body>(this.#topic, options)) {
+    for await (const message of this.#subscriptions.messages<Body>(this.#topic, options)) {
       this.#since = message.consistencyToken;
       applyTo(this.#messages, message);
       yield message;

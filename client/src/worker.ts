@@ -2,11 +2,11 @@ import type { Api } from './api.ts';
 import { GrapevineError } from './client-error.ts';
 import { HeldLeases } from './held-leases.ts';
 import { type Job, JobRejected, RetryLater } from './job.ts';
-import { messageDataOf, messageFrom, type ServiceMessage } from './message.ts';
+import { type MessageData, messageFrom } from './message.ts';
 import { LateSuccesses } from './worker-late-successes.ts';
 
 interface JobData {
-  readonly message: ServiceMessage;
+  readonly message: MessageData;
   readonly receipt: string;
   readonly fencingToken: string;
   readonly attempt: number;
@@ -122,7 +122,7 @@ export class Worker {
     this.#active++;
     const lost = new AbortController();
     const job = {
-      ...messageFrom(messageDataOf(message)),
+      ...messageFrom(message),
       text: message.body,
       attempt,
       fencingToken: BigInt(fencingToken),

@@ -1,7 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { connect, type Grapevine, GrapevineError } from '@grapevine/client/connect.ts';
 import { decodeText } from '../decode-text.ts';
-import { apiKeyIdOf } from '../identity/api-key.ts';
 
 /** Where a service reaches the gateway, and the file with its token or API key. */
 export interface GatewayAccess {
@@ -19,7 +18,7 @@ export function connectToGateway(
     url: gateway,
     token: () => readToken(tokenFile),
     onConnection,
-    fetch: (input, init) => fetch(input, withHeaders(init, isLocal)),
+    ...(isLocal ? { fetch: fetchUncompressed } : {}),
   });
 }
 
@@ -32,12 +31,9 @@ async function readToken(file: string): Promise<string> {
   }
 }
 
-function withHeaders(init: RequestInit = {}, isLocal: boolean): RequestInit {
-  const headers = new Headers(init.headers);
-  // On one machine, compressing responses takes longer than sending them.
-  if (isLocal) headers.set('accept-encoding', 'identity');
-  // Gateways of the previous release accept API keys only with their own scheme.
-  const credentials = headers.get('authorization')?.replace(/^Bearer /, '') ?? '';
-  if (apiKeyIdOf(credentials) !== undefined) headers.set('authorization', `ApiKey ${credentials}`);
-  return { ...init, headers };
-}
+/** On one machine, compressing responses takes longer than sending them. */
+const fetchUncompressed: typeof fetch = (url, init) => {
+  const headers = new Headers(init?.headers);
+  headers.set('accept-encoding', 'identity');
+  return fetch(url, { ...init, headers });
+};

@@ -1,9 +1,7 @@
 /** The client library against a real cluster, while parts of the cluster are killed. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
-import { type AddressInfo, connect as connectSocket, createServer } from 'node:net';
 import { join } from 'node:path';
 import process from 'node:process';
 import { after, before, test } from 'node:test';
@@ -19,6 +17,7 @@ import {
   type RefusedMessage,
   type TokenSource,
 } from '@grapevine/client/connect.ts';
+import { connect as connectInNode } from '../../../package/client-for-node.ts';
 import { lastingPort } from '../../fixtures/lasting-port.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
@@ -76,99 +75,44 @@ test('values and text come back as they were published, in the next read', async
 test('with requireAcks, too few copies are an error in every way to publish', async () => {
   const codes: (string | undefined)[] = [];
   const ways = [
-    { fetch: undefined, publish: (one: Grapevine, options: object) => one.publish('sdk/copies', 1, options) },
-    { fetch, publish: (one: Grapevine, options: object) => one.publish('sdk/copies', 2, options) },
-    {
-      fetch,
-      publish: (one: Grapevine, options: object) => one.publishAll([{ topic: 'sdk/copies', body: 3 }], options),
-    },
+    (one: Grapevine, options: object) => one.publish('sdk/copies', 1, options),
+    (one: Grapevine, options: object) => one.publishAll([{ topic: 'sdk/copies', body: 2 }], options),
   ];
-  const attempts = ways.map(async ({ fetch, publish }) => {
+  const attempts = ways.map(async (publish) => {
     const abort = new AbortController();
     const onConnection = (error?: GrapevineError): void => {
       codes.push(error?.code);
       abort.abort();
     };
-    using grapevine = client(undefined, undefined, { onConnection, ...(fetch && { fetch }) });
+    using grapevine = client(undefined, undefined, { onConnection });
     await assert.rejects(publish(grapevine, { acks: 4, requireAcks: true, signal: abort.signal }));
   });
   await Promise.all(attempts);
-  assert.deepEqual(codes, ['TOO_FEW_COPIES', 'TOO_FEW_COPIES', 'TOO_FEW_COPIES']);
+  assert.deepEqual(codes, ['TOO_FEW_COPIES', 'TOO_FEW_COPIES']);
 });
 
-/** How many requests to the API for services have succeeded. */
-async function serviceRequests(): Promise<number> {
-  const metrics = await (await fetch(`${cluster.admin}/metrics`)).text();
-  const counts = metrics.matchAll(
-    /^grapevine_gateway_request_seconds_count\{.*route="service-messages",status="2xx".*\} (\d+)$/gm,
-  );
-  return [...counts].reduce((sum, [, count]) => sum + Number(count), 0);
-}
-
-test('Node uses the API for services, with the same results as browsers', async () => {
+test('pages can be read in both directions', async () => {
   using grapevine = client();
-  // With a `fetch` of the application, all requests go through it.
-  using browser = client(undefined, undefined, { fetch: (...request) => fetch(...request) });
-  const both = [grapevine, browser];
-  const { consistencyToken: since } = await grapevine.messages('sdk/same');
-  for (const body of [1, 2, 3, 4]) await grapevine.publish('sdk/same', body, { key: `key-${body % 2}`, acks: 3 });
-  const { startCursor = '', endCursor = '' } = await grapevine.messages('sdk/same', { first: 2 });
-  const before = await serviceRequests();
-  const pages: readonly PageOptions[] = [
-    {},
-    { last: 2 },
-    { first: 2, after: endCursor },
-    { last: 1, before: endCursor },
-    { last: 1, before: startCursor },
-    { newestPerKey: true },
-    { first: 1, before: endCursor },
-    { first: 0 },
-    { first: 101 },
-    { first: 1, last: 1 },
-    { after: 'x' },
+  for (const body of [1, 2, 3, 4]) await grapevine.publish('sdk/pages', body, { key: `key-${body % 2}`, acks: 3 });
+  const { startCursor = '', endCursor = '' } = await grapevine.messages('sdk/pages', { first: 2 });
+  const pages: readonly (readonly [PageOptions, unknown])[] = [
+    [{}, [1, 2, 3, 4]],
+    [{ last: 2 }, [3, 4]],
+    [{ first: 2, after: endCursor }, [3, 4]],
+    [{ last: 1, before: endCursor }, [1]],
+    [{ last: 1, before: startCursor }, []],
+    [{ newestPerKey: true }, [3, 4]],
+    [{ first: 101 }, 'INVALID_ARGUMENT'],
+    [{ first: 1, last: 1 }, 'INVALID_ARGUMENT'],
+    [{ after: 'x' }, 'INVALID_CURSOR'],
   ];
-  for (const options of pages) {
-    const [page, expected] = await Promise.all(
-      both.map((one) => one.messages('sdk/same', options).catch(({ code, message }) => ({ code, message }))),
+  for (const [options, expected] of pages) {
+    const found = await grapevine.messages('sdk/pages', options).then(
+      ({ messages }) => messages.map(({ body }) => body),
+      ({ code }) => code,
     );
-    assert.deepEqual(page, expected, JSON.stringify(options));
+    assert.deepEqual(found, expected, JSON.stringify(options));
   }
-  const [event, expected] = await Promise.all(both.map((one) => one.subscribe('sdk/same', { since }).next()));
-  assert.deepEqual(event, expected);
-  assert.equal((await serviceRequests()) - before, 6);
-});
-
-/** Returns the address of a proxy in front of the gateway that rejects HTTP/2. */
-async function startHttp1Proxy(): Promise<string> {
-  const gateway = new URL(cluster.gateway);
-  const proxy = createServer((socket) => {
-    socket.on('error', () => socket.destroy());
-    socket.once('data', (first) => {
-      if (first.toString('latin1').startsWith('PRI')) {
-        socket.end('HTTP/1.1 400 Bad Request\r\ncontent-length: 0\r\n\r\n');
-        return;
-      }
-      const target = connectSocket(Number(gateway.port), gateway.hostname);
-      target.on('error', () => socket.destroy()).on('close', () => socket.destroy());
-      socket.on('close', () => target.destroy());
-      target.write(first);
-      socket.pipe(target).pipe(socket);
-    });
-  });
-  await once(proxy.listen(0, '127.0.0.1'), 'listening');
-  resources.defer(() => void proxy.close());
-  return `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`;
-}
-
-test('behind a proxy without HTTP/2, everything works in the same way', async () => {
-  const troubles: unknown[] = [];
-  using grapevine = client(await startHttp1Proxy(), undefined, { onConnection: (error) => troubles.push(error) });
-  const messages = grapevine.subscribe('sdk/proxy');
-  const { id } = await grapevine.publish('sdk/proxy', 'hello');
-  assert.equal((await messages.next()).value?.id, id);
-  assert.equal((await grapevine.messages('sdk/proxy')).messages[0]?.id, id);
-  await messages.return();
-  assert.deepEqual(troubles, []);
 });
 
 test('a subscription brings every message once, however often a publish was retried while servers were killed', async () => {
@@ -186,7 +130,7 @@ test('a subscription brings every message once, however often a publish was retr
     do await grapevine.publish('sdk/live', sent++, { acks: 2 });
     while (!isOver());
   };
-  for (const victim of ['bff-service', 'gateway']) {
+  for (const victim of ['bff-web', 'gateway']) {
     let isBack = false;
     const killing = cluster.killAndAwait(victim).finally(() => {
       isBack = true;
@@ -243,30 +187,28 @@ test('an error that no retry can solve is thrown with its code', async () => {
 
 test('a token that only allows writing publishes, and reads nothing', async () => {
   const { stdout } = await grapevineCommand('token', '--scope', 'messages:write:sdk/*', '--data-dir', cluster.dataDir);
-  using node = client(undefined, stdout.trim());
-  using browser = client(undefined, stdout.trim(), { fetch: (...request) => fetch(...request) });
+  using writer = client(undefined, stdout.trim());
   using reader = client();
-  for (const writer of [node, browser]) {
-    await writer.publish('sdk/inbox', 'hello');
-    const { consistencyToken: since } = await reader.messages('sdk/inbox');
-    const refused = [
-      writer.messages('sdk/inbox'),
-      writer.state('sdk/inbox'),
-      writer.topics(),
-      writer.subscribe('sdk/inbox', { since }).next(),
-      writer.erasures('sdk/inbox', { since }).next(),
-      writer.publish('other', 'hello'),
-    ];
-    await Promise.all(refused.map((call) => assert.rejects(call, { code: 'FORBIDDEN' })));
-  }
+  await writer.publish('sdk/inbox', 'hello');
+  const { consistencyToken: since } = await reader.messages('sdk/inbox');
+  const refused = [
+    writer.messages('sdk/inbox'),
+    writer.state('sdk/inbox'),
+    writer.topics(),
+    writer.subscribe('sdk/inbox', { since }).next(),
+    writer.erasures('sdk/inbox', { since }).next(),
+    writer.publish('other', 'hello'),
+  ];
+  await Promise.all(refused.map((call) => assert.rejects(call, { code: 'FORBIDDEN' })));
 });
 
-/** As in Node 20. */
-function clientWithoutWebSocket(...args: Parameters<typeof client>): Grapevine & Disposable {
+/** As in Node 20, through the package's entry for Node. */
+function clientWithoutWebSocket(url = cluster.gateway, token: TokenSource = cluster.tokens.web, options = {}) {
   const { WebSocket } = globalThis;
   try {
     Reflect.deleteProperty(globalThis, 'WebSocket');
-    return client(...args);
+    const grapevine = connectInNode({ url, token, ...options });
+    return Object.assign(grapevine, { [Symbol.dispose]: () => grapevine.close() });
   } finally {
     globalThis.WebSocket = WebSocket;
   }
@@ -285,7 +227,7 @@ test('without a WebSocket, a refused subscription says why, and one that can suc
   const messages = renewing.subscribe('sdk/old', { since });
   await grapevine.publish('sdk/old', 1);
   assert.equal((await messages.next()).value?.body, 1);
-  const restarted = cluster.killAndAwait('bff-service');
+  const restarted = cluster.killAndAwait('bff-web');
   await grapevine.publish('sdk/old', 2);
   assert.equal((await messages.next()).value?.body, 2);
   await restarted;

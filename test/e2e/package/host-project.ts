@@ -8,7 +8,7 @@ import { freeBasePort } from '../../fixtures/free-base-port.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { freshEnvironment } from '../readme/npm-start.ts';
 
-/** The client library publishes and reads; `up` runs meanwhile and is stopped at the end. Started without npx, which passes no signals on. */
+/** The client library publishes, subscribes and reads; `up` runs meanwhile and is stopped at the end. Started without npx, which passes no signals on. */
 const application = `
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -21,7 +21,10 @@ for await (const line of createInterface(up.stdout)) {
   const event = JSON.parse(line);
   if (event.event !== 'ready') continue;
   const grapevine = connect({ url: event.gateway, token: event.tokens.web });
-  const { id } = await grapevine.publish('orders/eu', { crates: 4 });
+  const live = grapevine.subscribe('orders/eu');
+  await grapevine.publish('orders/eu', { crates: 4 });
+  const { id } = (await live.next()).value;
+  await live.return();
   const { messages } = await grapevine.messages('orders/eu');
   const { valid } = verifyMessageProof(await grapevine.proof(id));
   console.log(JSON.stringify({ body: messages[0]?.body, valid }));
