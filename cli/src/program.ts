@@ -23,7 +23,7 @@ import { addUp } from './commands/up.ts';
 import { addVerify } from './commands/verify.ts';
 import type { Context } from './context.ts';
 import { exitCodes, type SetExitCode } from './exit-codes.ts';
-import { exitCodeOf } from './gateway-client.ts';
+import { exitCodeOf } from './gateway-errors.ts';
 import { painter } from './terminal/paint.ts';
 import { printable, printableBlock } from './terminal/printable.ts';
 import { asTyped, withFlagsForNpm } from './typed-command.ts';

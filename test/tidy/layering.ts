@@ -7,14 +7,15 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   // Applications load it: it has no dependencies at all.
   client: ['client'],
   'cluster-node': ['cluster-node', 'shared'],
-  'bff-web': ['bff-web', 'shared'],
+  // The console is an application of the client library.
+  'bff-web': ['bff-web', 'client', 'shared'],
   'bff-mobile': ['bff-mobile', 'shared'],
   'bff-service': ['bff-service', 'shared'],
   gateway: ['gateway', 'shared'],
   // Applications of the client library that come with the product.
   webhooks: ['webhooks', 'client', 'shared'],
   bridge: ['bridge', 'client', 'shared'],
-  cli: ['cli', 'shared'],
+  cli: ['cli', 'client', 'shared'],
   // Runs the command line and all services in one process.
   single: [
     'single',
@@ -30,7 +31,7 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   ],
 };
 
-/** The code of a workspace imports no other workspace except `shared`. */
+/** The code of a workspace imports only the workspaces that `allowed` names. */
 export function checkLayering(tree: SourceTree): string[] {
   const problems: string[] = [];
   for (const file of tree.values()) {

@@ -1,6 +1,6 @@
 /** Runs commands as `main.ts` does, against a fake gateway whose responses a test defines. */
 import { once } from 'node:events';
-import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import type { HostProcess } from '../context.ts';
@@ -62,6 +62,7 @@ export interface ReceivedRequest {
 }
 
 export interface FakeGateway extends AsyncDisposable {
+  readonly server: Server;
   readonly url: string;
   readonly requests: readonly ReceivedRequest[];
   /** Options that make a command use this gateway. */
@@ -84,6 +85,7 @@ export async function fakeGateway(
   await once(server, 'listening');
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   return {
+    server,
     url,
     requests,
     target: ['--url', url, '--token', 'a-token'],

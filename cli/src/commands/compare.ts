@@ -3,8 +3,8 @@ import type { Command } from 'commander';
 import { z } from 'zod';
 import type { Context } from '../context.ts';
 import { exitCodes, type SetExitCode } from '../exit-codes.ts';
-import { GatewayClient } from '../gateway-client.ts';
-import { addTargetOptions, findTarget, type TargetOptions } from '../target.ts';
+import { gatewayFor } from '../gateway-client.ts';
+import { addTargetOptions, type TargetOptions } from '../target.ts';
 import { painter } from '../terminal/paint.ts';
 import { printableJson } from '../terminal/printable.ts';
 import { table } from '../terminal/table.ts';
@@ -36,7 +36,7 @@ export function addCompare(program: Command, context: Context, setExitCode: SetE
     );
   addTargetOptions(command);
   command.action(async (a: string, b: string, options: CompareOptions) => {
-    const client = new GatewayClient(await findTarget(context, options));
+    const client = await gatewayFor(context, options);
     const responseSchema = z.object({ cluster: z.object({ compare: graphqlComparisonSchema }) });
     const { compare } = (await client.graphql(responseSchema, query, { a, b })).cluster;
     const { stdout } = context;

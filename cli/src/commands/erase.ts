@@ -5,8 +5,8 @@ import { z } from 'zod';
 import { CommandError } from '../command-error.ts';
 import type { Context } from '../context.ts';
 import { exitCodes } from '../exit-codes.ts';
-import { GatewayClient } from '../gateway-client.ts';
-import { addTargetOptions, findTarget, type TargetOptions } from '../target.ts';
+import { type GatewayClient, gatewayFor } from '../gateway-client.ts';
+import { addTargetOptions, type TargetOptions } from '../target.ts';
 import { requireConsent } from '../terminal/confirm.ts';
 import { printableJson } from '../terminal/printable.ts';
 
@@ -51,7 +51,7 @@ Examples:
     if ((ids.length === 0) === (author === undefined)) {
       throw new CommandError('name either message ids or --author.', exitCodes.usage);
     }
-    const client = new GatewayClient(await findTarget(context, options));
+    const client = await gatewayFor(context, options);
     const all = author === undefined ? ids : await messagesBy(client, author);
     const what = all.length === 1 ? 'one message' : `${all.length} messages`;
     if (!yes && all.length > 0) {

@@ -52,19 +52,11 @@ test('without a terminal, messages of the lost node need --yes', async () => {
   assert.match(dryRun.stdout, /^node-3 is dead and can be forgotten; /);
 });
 
-test('prints why the cluster refuses, and explains an older web BFF', async () => {
+test('prints why the cluster refuses', async () => {
   await using alive = await fakeGateway((_request, response) =>
     sendProblem(response, 409, 'NODE_ALIVE', 'Node node-3 does not count as dead: it responds to node-1.'),
   );
   const refused = await runCommand(['forget', 'node-3', ...alive.target]);
   assert.equal(refused.code, 1);
   assert.match(refused.stderr, /it responds to node-1\. .*Stop it first.*\[NODE_ALIVE\]/);
-  await using older = await fakeGateway((_request, response) => {
-    const extensions = { code: 'GRAPHQL_VALIDATION_FAILED' };
-    const message = 'Cannot query field "forget" on type "Mutation".';
-    sendJson(response, 400, { errors: [{ message, extensions }] });
-  });
-  const { code, stderr } = await runCommand(['forget', 'node-3', ...older.target]);
-  assert.equal(code, 1);
-  assert.match(stderr, /the web BFF is of an earlier release/);
 });

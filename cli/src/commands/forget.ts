@@ -1,12 +1,11 @@
 import { memberStateSchema, originSchema } from '@grapevine/shared/contracts/node-api.ts';
-import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Command } from 'commander';
 import { z } from 'zod';
 import { CommandError } from '../command-error.ts';
 import type { Context } from '../context.ts';
 import { exitCodes } from '../exit-codes.ts';
-import { GatewayClient } from '../gateway-client.ts';
-import { addTargetOptions, findTarget, type TargetOptions } from '../target.ts';
+import { type GatewayClient, gatewayFor } from '../gateway-client.ts';
+import { addTargetOptions, type TargetOptions } from '../target.ts';
 import { confirm } from '../terminal/confirm.ts';
 import { painter } from '../terminal/paint.ts';
 import { printableJson } from '../terminal/printable.ts';
@@ -55,7 +54,7 @@ Examples:
   addTargetOptions(command);
   command.action(async (node: string, options: ForgetOptions) => {
     const { dryRun = false, yes = false, json = false } = options;
-    const client = new GatewayClient(await findTarget(context, options));
+    const client = await gatewayFor(context, options);
     const print = (report: Report): void =>
       void context.stdout.write(`${json ? printableJson(report) : describe(report, context)}\n`);
     if (dryRun || yes) return print(await forget(client, node, dryRun));
@@ -72,14 +71,7 @@ Examples:
 }
 
 async function forget(client: GatewayClient, node: string, dryRun: boolean): Promise<Report> {
-  try {
-    return (await client.graphql(z.object({ forget: reportSchema }), mutation, { node, dryRun })).forget;
-  } catch (error) {
-    if (!(error instanceof GrapevineError && error.code === 'GRAPHQL_VALIDATION_FAILED')) throw error;
-    throw new CommandError('the web BFF is of an earlier release, which has no such command; upgrade it first.', 1, {
-      cause: error,
-    });
-  }
+  return (await client.graphql(z.object({ forget: reportSchema }), mutation, { node, dryRun })).forget;
 }
 
 function describe(report: Report, context: Context): string {

@@ -3,8 +3,9 @@ import { requireTopicName } from '@grapevine/shared/contracts/topic-name.ts';
 import type { Command } from 'commander';
 import { z } from 'zod';
 import { type Context, stopSignal } from '../context.ts';
-import { GatewayClient } from '../gateway-client.ts';
-import { addTargetOptions, findTarget, type TargetOptions } from '../target.ts';
+import { gatewayFor } from '../gateway-client.ts';
+import { printedFields, printedMessageSchema } from '../message-fields.ts';
+import { addTargetOptions, type TargetOptions } from '../target.ts';
 import { messageLine } from '../terminal/message-line.ts';
 import { printableJson } from '../terminal/printable.ts';
 import { wholeNumber } from '../terminal/whole-number.ts';
@@ -15,26 +16,17 @@ interface MessagesOptions extends TargetOptions {
   readonly json?: boolean;
 }
 
-const messageSchema = z.looseObject({
-  author: z.string(),
-  createdAt: z.string(),
-  key: z.string().nullable(),
-  body: z.string(),
-});
 const pageSchema = z.object({
   messages: z.object({
-    edges: z.array(z.object({ node: messageSchema })),
+    edges: z.array(z.object({ node: printedMessageSchema })),
     pageInfo: z.object({ hasNextPage: z.boolean(), endCursor: z.string().nullable() }),
     consistencyToken: z.string(),
   }),
 });
 
-/** Clusters of release 0.1.0 do not know `newestPerKey`, so it is only sent if it is needed. */
-const queryFor = (
-  newestPerKey: boolean,
-): string => `query ($topic: String!, $first: Int, $last: Int, $after: String, $token: String) {
-  messages(topic: $topic, first: $first, last: $last, after: $after, consistencyToken: $token${newestPerKey ? ', newestPerKey: true' : ''}) {
-    edges { node { id topic author createdAt contentType key headers body origin seq } }
+const query = `query ($topic: String!, $first: Int, $last: Int, $after: String, $newestPerKey: Boolean, $token: String) {
+  messages(topic: $topic, first: $first, last: $last, after: $after, newestPerKey: $newestPerKey, consistencyToken: $token) {
+    edges { node { ${printedFields} } }
     pageInfo { hasNextPage endCursor }
     consistencyToken
   }
@@ -59,14 +51,13 @@ Examples:
   addTargetOptions(command);
   command.action(async (topic: string, options: MessagesOptions) => {
     requireTopicName(topic);
-    const client = new GatewayClient(await findTarget(context, options));
-    const query = queryFor(options.newestPerKey === true);
-    const { last } = options;
+    const client = await gatewayFor(context, options);
+    const { last, newestPerKey } = options;
     using stop = stopSignal(context.host);
     let position: { readonly after?: string | null; readonly token?: string } = {};
     while (!stop.aborted) {
       const bounds = last === undefined ? { first: limits.pageSize } : { last };
-      const { messages } = await client.graphql(pageSchema, query, { topic, ...bounds, ...position });
+      const { messages } = await client.graphql(pageSchema, query, { topic, newestPerKey, ...bounds, ...position });
       const { edges, pageInfo, consistencyToken } = messages;
       for (const { node } of edges) print(context, node, options);
       if (last !== undefined || !pageInfo.hasNextPage) return;
@@ -78,7 +69,7 @@ Examples:
 
 function print(
   { stdout }: Context,
-  message: z.output<typeof messageSchema>,
+  message: z.output<typeof printedMessageSchema>,
   { json, newestPerKey }: MessagesOptions,
 ): void {
   const { createdAt, author, key, body } = message;

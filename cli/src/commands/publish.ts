@@ -5,9 +5,9 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { z } from 'zod';
 import { CommandError } from '../command-error.ts';
 import type { Context } from '../context.ts';
-import { GatewayClient } from '../gateway-client.ts';
+import { gatewayFor } from '../gateway-client.ts';
 import { readBody } from '../read-document.ts';
-import { addTargetOptions, findTarget, type TargetOptions } from '../target.ts';
+import { addTargetOptions, type TargetOptions } from '../target.ts';
 import { printableJson } from '../terminal/printable.ts';
 import { wholeNumber } from '../terminal/whole-number.ts';
 
@@ -61,14 +61,14 @@ Examples:
   command.action(async (topic: string, text: string, options: PublishOptions) => {
     requireTopicName(topic);
     const body = text === '-' ? await readBody('-', context) : text;
-    const client = new GatewayClient(await findTarget(context, options));
-    const { contentType, key, header } = options;
-    const published = await client.post(
-      publishedSchema,
-      `/mobile/v1/topics/${topicSegment(topic)}/messages${queryOf(options)}`,
-      { body, contentType, key, headers: header },
-      options.idempotencyKey === undefined ? {} : { 'idempotency-key': headerValueOf(options.idempotencyKey) },
-    );
+    const client = await gatewayFor(context, options);
+    const { contentType, key, header, idempotencyKey } = options;
+    const published = await client.call(publishedSchema, {
+      method: 'POST',
+      path: `/mobile/v1/topics/${topicSegment(topic)}/messages${queryOf(options)}`,
+      headers: idempotencyKey === undefined ? {} : { 'idempotency-key': headerValueOf(idempotencyKey) },
+      body: { body, contentType, key, headers: header },
+    });
     context.stdout.write(options.json === true ? `${printableJson(published)}\n` : `${published.id}\n`);
     const { acks = 1 } = options;
     if (published.heldBy < acks) {

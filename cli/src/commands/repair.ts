@@ -4,8 +4,8 @@ import { z } from 'zod';
 import { CommandError } from '../command-error.ts';
 import type { Context } from '../context.ts';
 import { exitCodes, type SetExitCode } from '../exit-codes.ts';
-import { GatewayClient } from '../gateway-client.ts';
-import { addTargetOptions, findTarget, type TargetOptions } from '../target.ts';
+import { gatewayFor } from '../gateway-client.ts';
+import { addTargetOptions, type TargetOptions } from '../target.ts';
 import { confirm } from '../terminal/confirm.ts';
 import { painter } from '../terminal/paint.ts';
 import { printableJson, printableLine } from '../terminal/printable.ts';
@@ -66,7 +66,7 @@ Examples:
         exitCodes.usage,
       );
     }
-    const client = new GatewayClient(await findTarget(context, options));
+    const client = await gatewayFor(context, options);
     const call = async (isDry: boolean): Promise<RepairReport> => {
       const responseSchema = z.object({ repair: repairReportSchema });
       return (await client.graphql(responseSchema, mutation, { node, origin, from, adopt, dryRun: isDry })).repair;

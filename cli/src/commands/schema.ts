@@ -4,9 +4,9 @@ import type { Command } from 'commander';
 import { z } from 'zod';
 import type { Context } from '../context.ts';
 import { exitCodes } from '../exit-codes.ts';
-import { GatewayClient } from '../gateway-client.ts';
+import { gatewayFor } from '../gateway-client.ts';
 import { readBody, readDocument } from '../read-document.ts';
-import { addTargetOptions, findTarget, type TargetOptions } from '../target.ts';
+import { addTargetOptions, type TargetOptions } from '../target.ts';
 import { printableJson, printableLine } from '../terminal/printable.ts';
 import { table } from '../terminal/table.ts';
 import { wholeNumber } from '../terminal/whole-number.ts';
@@ -61,15 +61,12 @@ Examples:
   addTargetOptions(command);
   command.action(async (pattern: string, file: string, options: SetOptions) => {
     const document = await readDocument(file, context);
-    const client = new GatewayClient(await findTarget(context, options));
+    const client = await gatewayFor(context, options);
     const query = new URLSearchParams();
     if (options.force === true) query.set('force', 'true');
     if (options.acks !== undefined) query.set('acks', String(options.acks));
-    const changed = await client.put(
-      changedSchema,
-      `${pathOf(pattern)}${query.size === 0 ? '' : `?${query}`}`,
-      document,
-    );
+    const path = `${pathOf(pattern)}${query.size === 0 ? '' : `?${query}`}`;
+    const changed = await client.call(changedSchema, { method: 'PUT', path, body: document });
     for (const warning of changed.warnings) context.stderr.write(`grapevine: warning: ${printableLine(warning)}\n`);
     const text = `Version ${changed.version} of the schema for ${pattern} is on ${changed.heldBy === 1 ? 'one node' : `${changed.heldBy} nodes`}.`;
     context.stdout.write(`${options.json === true ? printableJson(changed) : text}\n`);
@@ -83,7 +80,7 @@ function addList(schema: Command, context: Context): void {
     .option('--json', 'print [{"pattern", "version", "author", "at"}, …]');
   addTargetOptions(command);
   command.action(async (options: JsonOptions) => {
-    const client = new GatewayClient(await findTarget(context, options));
+    const client = await gatewayFor(context, options);
     const { items } = await client.get(listSchema, '/mobile/v1/schemas');
     if (options.json === true) return void context.stdout.write(`${printableJson(items)}\n`);
     if (items.length === 0) return void context.stdout.write('No topic has a schema.\n');
@@ -100,7 +97,7 @@ function addGet(schema: Command, context: Context): void {
     .addHelpText('after', '\nExample:\n  grapevine schema get orders/eu > order.schema.json');
   addTargetOptions(command);
   command.action(async (pattern: string, options: TargetOptions) => {
-    const client = new GatewayClient(await findTarget(context, options));
+    const client = await gatewayFor(context, options);
     const found = await client.get(z.unknown(), pathOf(pattern));
     context.stdout.write(`${printableJson(found, 2)}\n`);
   });
@@ -113,7 +110,7 @@ function addRemove(schema: Command, context: Context): void {
     .argument('<pattern>', patternHelp);
   addTargetOptions(command);
   command.action(async (pattern: string, options: TargetOptions) => {
-    const client = new GatewayClient(await findTarget(context, options));
+    const client = await gatewayFor(context, options);
     await client.delete(pathOf(pattern));
     context.stdout.write(`Removed the schema for ${pattern}.\n`);
   });
@@ -137,7 +134,7 @@ Example:
     // Only the names of YAML files tell them from text that is no message.
     const isYaml = /\.ya?ml$/i.test(file);
     const body = isYaml ? JSON.stringify(await readDocument(file, context)) : await readBody(file, context);
-    const client = new GatewayClient(await findTarget(context, options));
+    const client = await gatewayFor(context, options);
     const matched = await client.post(infoSchema, `${pathOf(pattern)}/check`, { body });
     context.stdout.write(`The message matches the schema for ${matched.pattern}, version ${matched.version}.\n`);
   });

@@ -132,20 +132,6 @@ test('a gateway with an expired certificate and a BFF that fails its health chec
   assert.doesNotMatch(stdout, /upstreamTls/);
 });
 
-test('a BFF of release 0.1.0 is asked again without the fields that it does not have', async () => {
-  const queries: string[] = [];
-  await using gateway = await fakeGateway(({ body }, response) => {
-    const { query } = body as { query: string };
-    queries.push(query);
-    const extensions = { code: 'GRAPHQL_VALIDATION_FAILED' };
-    if (query.includes('services'))
-      sendJson(response, 400, { errors: [{ message: 'Cannot query field', extensions }] });
-    else sendJson(response, 200, report('equal', []));
-  });
-  assert.equal((await runCommand(['status', ...gateway.target])).code, 0);
-  assert.equal(queries.length, 2);
-});
-
 test('--json prints complete roots and ends with the same exit code', async () => {
   const { code, stdout } = await status(report('forked', []), '--json');
   assert.equal(code, 1);

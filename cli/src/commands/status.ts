@@ -6,14 +6,13 @@ import {
   memberStateSchema,
   originSchema,
 } from '@grapevine/shared/contracts/node-api.ts';
-import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Command } from 'commander';
 import { z } from 'zod';
 import { CommandError } from '../command-error.ts';
 import type { Context } from '../context.ts';
 import { exitCodes, type SetExitCode } from '../exit-codes.ts';
-import { GatewayClient } from '../gateway-client.ts';
-import { addTargetOptions, findTarget, type TargetOptions } from '../target.ts';
+import { type GatewayClient, gatewayFor } from '../gateway-client.ts';
+import { addTargetOptions, type TargetOptions } from '../target.ts';
 import { type Painter, painter } from '../terminal/paint.ts';
 import { printableJson, printableLine } from '../terminal/printable.ts';
 import { table } from '../terminal/table.ts';
@@ -68,15 +67,10 @@ const statusSchema = z.object({
 type Status = z.infer<typeof statusSchema>;
 type Verdict = Status['consistency']['verdict'];
 
-/** Fields that a BFF of release 0.1.0 does not have. */
-const newer = {
-  node: 'trouble version commit',
-  cluster: 'services { kind name url version commit available certificates { option expiresAt } }',
-};
-const queryWith = (more: typeof newer): string => `{
+const query = `{
   cluster {
-    nodes { name origin state reachable root messages catchUp { from entries of bytesPerSecond } quarantined mendedViews forks ${more.node} }
-    ${more.cluster}
+    nodes { name origin state reachable root messages catchUp { from entries of bytesPerSecond } quarantined mendedViews forks trouble version commit }
+    services { kind name url version commit available certificates { option expiresAt } }
     consistency { verdict pairs { a b state by } }
   }
 }`;
@@ -109,7 +103,7 @@ Examples:
     );
   addTargetOptions(command);
   command.action(async (options: StatusOptions) => {
-    const client = new GatewayClient(await findTarget(context, options));
+    const client = await gatewayFor(context, options);
     const { stdout } = context;
     const takeSnapshot = async (): Promise<Snapshot> =>
       snapshotOf(await fetchStatus(client), painter(stdout), stdout.columns);
@@ -124,13 +118,7 @@ Examples:
 }
 
 async function fetchStatus(client: GatewayClient): Promise<Status> {
-  const schema = z.object({ cluster: statusSchema });
-  const response = client.graphql(schema, queryWith(newer)).catch((error: unknown) => {
-    if (!(error instanceof GrapevineError && error.code === 'GRAPHQL_VALIDATION_FAILED')) throw error;
-    // During an upgrade, the BFF may be of an earlier release.
-    return client.graphql(schema, queryWith({ node: '', cluster: '' }));
-  });
-  return (await response).cluster;
+  return (await client.graphql(z.object({ cluster: statusSchema }), query)).cluster;
 }
 
 function snapshotOf(status: Status, paint: Painter, width: number | undefined): Snapshot {

@@ -1,37 +1,45 @@
 import assert from 'node:assert/strict';
-import type { ServerResponse } from 'node:http';
 import { test } from 'node:test';
-import { fakeGateway, type ReceivedRequest, runCommand, sendJson, sendProblem } from './command.fixture.ts';
+import { WebSocketServer } from 'ws';
+import { fakeGateway, runCommand, sendJson, sendProblem } from './command.fixture.ts';
 
-function sendEvents(response: ServerResponse, bodies: readonly string[], firstToken = 0): void {
-  response.writeHead(200, { 'content-type': 'text/event-stream' });
-  for (const [i, body] of bodies.entries()) {
-    const message = { id: `${i}`, topic: 'hello', author: 'ada', createdAt: '2026-01-01T00:00:00.000Z', body };
-    const data = { data: { messageAdded: { consistencyToken: `token-${firstToken + i}`, message } } };
-    response.write(`event: next\ndata: ${JSON.stringify(data)}\n\n`);
-  }
+interface Stream {
+  readonly send: (bodies: readonly string[], firstToken?: number) => void;
+  readonly fail: (code: string, message: string) => void;
+  readonly cut: () => void;
 }
 
-function variablesOf({ body }: ReceivedRequest): { readonly since?: string } {
-  return (body as { variables: { since?: string } }).variables;
-}
-
-/** Responds to the query for the topic's position with `token-now`. Returns false for other requests. */
-function sendPosition(request: ReceivedRequest, response: ServerResponse): boolean {
-  if (variablesOf(request).since !== undefined) return false;
-  sendJson(response, 200, { data: { messages: { consistencyToken: 'token-now' } } });
-  return true;
+/** A gateway whose topic is at `token-now`. `asked` has the `since` of each subscription. */
+async function streamingGateway(onSubscribe: (stream: Stream, since: string) => void) {
+  const gateway = await fakeGateway((_request, response) =>
+    sendJson(response, 200, { data: { messages: { consistencyToken: 'token-now' } } }),
+  );
+  const asked: string[] = [];
+  new WebSocketServer({ server: gateway.server }).on('connection', (socket) => {
+    socket.on('message', (text) => {
+      const { type, id, payload } = JSON.parse(String(text));
+      const reply = (type: string, payload?: unknown): void => socket.send(JSON.stringify({ id, type, payload }));
+      if (type === 'connection_init') reply('connection_ack');
+      if (type !== 'subscribe') return;
+      const send = (bodies: readonly string[], firstToken = 0): void => {
+        for (const [i, body] of bodies.entries()) {
+          const message = { author: 'ada', createdAt: '2026-01-01T00:00:00.000Z', key: null, body };
+          reply('next', { data: { event: { consistencyToken: `token-${firstToken + i}`, message } } });
+        }
+      };
+      const fail = (code: string, message: string): void => reply('error', [{ message, extensions: { code } }]);
+      asked.push(payload.variables.since);
+      onSubscribe({ send, fail, cut: () => socket.close() }, payload.variables.since);
+    });
+  });
+  return Object.assign(gateway, { asked });
 }
 
 test('prints messages as they arrive, resumes a lost stream by token, and stops at Ctrl-C', async () => {
-  await using gateway = await fakeGateway((request, response) => {
-    if (sendPosition(request, response)) return;
-    if (variablesOf(request).since === 'token-now') {
-      sendEvents(response, ['one', 'two\u001b[31m']);
-      response.end();
-    } else {
-      sendEvents(response, ['three'], 2);
-    }
+  await using gateway = await streamingGateway(({ send, cut }, since) => {
+    if (since !== 'token-now') return send(['three'], 2);
+    send(['one', 'two\u001b[31m']);
+    cut();
   });
   const result = await runCommand(['tail', 'hello', ...gateway.target], {
     stopAfter: (stdout) => stdout.includes('three'),
@@ -42,30 +50,23 @@ test('prints messages as they arrive, resumes a lost stream by token, and stops 
     '2026-01-01T00:00:00.000Z ada  two\\u001b[31m',
     '2026-01-01T00:00:00.000Z ada  three',
   ]);
-  const asked = gateway.requests.map((request) => variablesOf(request).since);
-  assert.deepEqual(asked, [undefined, 'token-now', 'token-1']);
+  assert.deepEqual(gateway.asked, ['token-now', 'token-1']);
 });
 
 test('a stream that breaks before its first message resumes at its start', async () => {
   let streams = 0;
-  await using gateway = await fakeGateway((request, response) => {
-    if (sendPosition(request, response)) return;
-    streams += 1;
-    if (streams === 1) sendProblem(response, 503, 'UNAVAILABLE', 'No node responds.');
-    else sendEvents(response, ['meanwhile']);
-  });
+  await using gateway = await streamingGateway(({ send, fail }) =>
+    ++streams === 1 ? fail('UNAVAILABLE', 'No node responds.') : send(['meanwhile']),
+  );
   const { code, stderr } = await runCommand(['tail', 'hello', ...gateway.target], {
     stopAfter: (stdout) => stdout.includes('meanwhile'),
   });
   assert.deepEqual([code, /lost the stream .*No node responds/.test(stderr)], [0, true]);
-  assert.deepEqual(
-    gateway.requests.map((request) => variablesOf(request).since),
-    [undefined, 'token-now', 'token-now'],
-  );
+  assert.deepEqual(gateway.asked, ['token-now', 'token-now']);
 });
 
 test('--json prints each message with its consistency token', async () => {
-  await using gateway = await fakeGateway((_request, response) => sendEvents(response, ['one']));
+  await using gateway = await streamingGateway(({ send }) => send(['one']));
   const { stdout } = await runCommand(['tail', 'hello', '--json', '--since', 'start', ...gateway.target], {
     stopAfter: (text) => text.includes('\n'),
   });
@@ -77,7 +78,10 @@ test('a rejected request ends the command', async () => {
   await using gateway = await fakeGateway((_request, response) =>
     sendProblem(response, 401, 'UNAUTHENTICATED', 'The token has expired.'),
   );
-  const { code, stderr } = await runCommand(['tail', 'hello', ...gateway.target]);
-  assert.equal(code, 1);
-  assert.match(stderr, /\[UNAUTHENTICATED\]\n$/);
+  // With --since, the first request is that for the WebSocket.
+  for (const flags of [[], ['--since', 'start']]) {
+    const { code, stderr } = await runCommand(['tail', 'hello', ...flags, ...gateway.target]);
+    assert.equal(code, 1);
+    assert.match(stderr, /\[UNAUTHENTICATED\]\n$/);
+  }
 });

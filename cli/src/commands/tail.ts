@@ -1,10 +1,11 @@
-import { setTimeout as delay } from 'node:timers/promises';
+import { messagesQuery } from '@grapevine/client/subscriptions.ts';
 import { requireTopicName } from '@grapevine/shared/contracts/topic-name.ts';
 import type { Command } from 'commander';
 import { z } from 'zod';
 import { type Context, stopSignal } from '../context.ts';
-import { GatewayClient, isRetryable } from '../gateway-client.ts';
-import { addTargetOptions, findTarget, type TargetOptions } from '../target.ts';
+import { gatewayFor } from '../gateway-client.ts';
+import { printedFields, printedMessageSchema } from '../message-fields.ts';
+import { addTargetOptions, type TargetOptions } from '../target.ts';
 import { messageLine } from '../terminal/message-line.ts';
 import { printableJson, printableLine } from '../terminal/printable.ts';
 
@@ -13,27 +14,11 @@ interface TailOptions extends TargetOptions {
   readonly json?: boolean;
 }
 
-const eventSchema = z.object({
-  messageAdded: z.object({
-    consistencyToken: z.string(),
-    message: z.looseObject({ id: z.string(), author: z.string(), createdAt: z.string(), body: z.string() }),
-  }),
-});
-type TailEvent = z.infer<typeof eventSchema>['messageAdded'];
+const eventSchema = z.object({ consistencyToken: z.string(), message: printedMessageSchema });
 
-const subscription = `subscription ($topic: String!, $since: String) {
-  messageAdded(topic: $topic, since: $since) {
-    consistencyToken
-    message { id topic author createdAt contentType key headers body origin seq }
-  }
-}`;
-
-/** The topic's current position, from which a stream resumes if it breaks before its first message. */
+/** The topic's current position. The command reads it itself, so that it fails at once if the gateway is unreachable. */
 const positionQuery = 'query ($topic: String!) { messages(topic: $topic, last: 1) { consistencyToken } }';
 const positionSchema = z.object({ messages: z.object({ consistencyToken: z.string() }) });
-
-/** Delay before a reconnect, in milliseconds: a restart of the gateway takes about as long. */
-const reconnectMs = 1_000;
 
 export function addTail(program: Command, context: Context): void {
   const command = program
@@ -53,33 +38,20 @@ Examples:
   addTargetOptions(command);
   command.action(async (topic: string, options: TailOptions) => {
     requireTopicName(topic);
-    const client = new GatewayClient(await findTarget(context, options));
-    const print = printerFor(context, options.json === true);
-    using stop = stopSignal(context.host);
-    let since =
+    const client = await gatewayFor(context, options);
+    const { stdout, stderr } = context;
+    using signal = stopSignal(context.host);
+    const since =
       options.since ?? (await client.graphql(positionSchema, positionQuery, { topic })).messages.consistencyToken;
-    while (!stop.aborted) {
-      try {
-        for await (const { messageAdded } of client.subscribe(eventSchema, subscription, { topic, since }, stop)) {
-          print(messageAdded);
-          since = messageAdded.consistencyToken;
-        }
-      } catch (error) {
-        if (stop.aborted) return;
-        // A retry would be rejected as well.
-        if (!isRetryable(error)) throw error;
-        context.stderr.write(`grapevine: lost the stream (${printableLine((error as Error).message)}); reconnecting\n`);
-      }
-      await delay(reconnectMs, undefined, { signal: stop }).catch(() => {});
+    const onLost = ({ message }: Error): void =>
+      void stderr.write(`grapevine: lost the stream (${printableLine(message)}); reconnecting\n`);
+    const events = client.follow(eventSchema, messagesQuery(printedFields), { topic, since, signal, onLost });
+    for await (const { message, consistencyToken } of events) {
+      const text =
+        options.json === true
+          ? printableJson({ ...message, consistencyToken })
+          : messageLine([message.createdAt, message.author], message.body, stdout);
+      stdout.write(`${text}\n`);
     }
   });
-}
-
-function printerFor({ stdout }: Context, asJson: boolean): (event: TailEvent) => void {
-  return ({ message, consistencyToken }) => {
-    const text = asJson
-      ? printableJson({ ...message, consistencyToken })
-      : messageLine([message.createdAt, message.author], message.body, stdout);
-    stdout.write(`${text}\n`);
-  };
 }

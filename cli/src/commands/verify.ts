@@ -6,8 +6,8 @@ import { z } from 'zod';
 import { CommandError } from '../command-error.ts';
 import type { Context } from '../context.ts';
 import { exitCodes, type SetExitCode } from '../exit-codes.ts';
-import { GatewayClient } from '../gateway-client.ts';
-import { addTargetOptions, findTarget, type TargetOptions } from '../target.ts';
+import { gatewayFor } from '../gateway-client.ts';
+import { addTargetOptions, type TargetOptions } from '../target.ts';
 import { painter } from '../terminal/paint.ts';
 import { printableJson, printableLine } from '../terminal/printable.ts';
 
@@ -59,7 +59,7 @@ Example:
     if (!hashSchema.safeParse(id).success) {
       throw new CommandError(`${text} is not a message id; expected 64 hexadecimal digits.`, exitCodes.usage);
     }
-    const client = new GatewayClient(await findTarget(context, options));
+    const client = await gatewayFor(context, options);
     const { inclusionProof } = await client.graphql(responseSchema, query, { id });
     if (inclusionProof === null) throw new CommandError(`none of the replicas that responded has a message ${id}.`);
     const result = checkProof(inclusionProof, id);

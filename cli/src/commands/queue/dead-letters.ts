@@ -4,8 +4,8 @@ import { z } from 'zod';
 import { CommandError } from '../../command-error.ts';
 import type { Context } from '../../context.ts';
 import { exitCodes } from '../../exit-codes.ts';
-import { GatewayClient } from '../../gateway-client.ts';
-import { addTargetOptions, findTarget, type TargetOptions } from '../../target.ts';
+import { gatewayFor } from '../../gateway-client.ts';
+import { addTargetOptions, type TargetOptions } from '../../target.ts';
 import { printableJson, printableLine } from '../../terminal/printable.ts';
 import { table } from '../../terminal/table.ts';
 import { wholeNumber } from '../../terminal/whole-number.ts';
@@ -43,7 +43,7 @@ export function addDead(queue: Command, context: Context): void {
     .addHelpText('after', '\nExample:\n  grapevine queue dead invoices');
   addTargetOptions(command);
   command.action(async (group: string, options: DeadOptions) => {
-    const client = new GatewayClient(await findTarget(context, options));
+    const client = await gatewayFor(context, options);
     const query = options.limit === undefined ? '' : `?limit=${options.limit}`;
     const { items } = await client.get(pageSchema, `${pathOf(group)}/dead-letters${query}`);
     if (options.json === true) return void context.stdout.write(`${printableJson(items)}\n`);
@@ -75,7 +75,7 @@ Example:
     );
   addTargetOptions(command);
   command.action(async (group: string, options: TargetOptions) => {
-    const client = new GatewayClient(await findTarget(context, options));
+    const client = await gatewayFor(context, options);
     const left = new Set<string>();
     let count = 0;
     for (;;) {

@@ -2,8 +2,8 @@ import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type { Command } from 'commander';
 import { z } from 'zod';
 import type { Context } from '../../context.ts';
-import { GatewayClient } from '../../gateway-client.ts';
-import { addTargetOptions, findTarget, type TargetOptions } from '../../target.ts';
+import { gatewayFor } from '../../gateway-client.ts';
+import { addTargetOptions, type TargetOptions } from '../../target.ts';
 import { printableJson } from '../../terminal/printable.ts';
 import { table } from '../../terminal/table.ts';
 import { wholeNumber } from '../../terminal/whole-number.ts';
@@ -46,7 +46,7 @@ Example:
     );
   addTargetOptions(command);
   command.action(async (options: JsonOptions) => {
-    const groups = await allGroups(new GatewayClient(await findTarget(context, options)));
+    const groups = await allGroups(await gatewayFor(context, options));
     if (options.json === true) return void context.stdout.write(`${printableJson(groups)}\n`);
     if (groups.length === 0) return void context.stdout.write('There are no groups yet.\n');
     const rows = groups.map(({ name, depth, oldestAt, retrying, deadLetters, paused, owner }) => {
@@ -78,7 +78,7 @@ Examples:
     );
   addTargetOptions(command);
   command.action(async (group: string, options: ShowOptions) => {
-    const client = new GatewayClient(await findTarget(context, options));
+    const client = await gatewayFor(context, options);
     const query = options.limit === undefined ? '' : `?limit=${options.limit}`;
     const report = await client.get(reportSchema, `${pathOf(group)}${query}`);
     if (options.json === true) return void context.stdout.write(`${printableJson(report)}\n`);

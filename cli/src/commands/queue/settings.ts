@@ -2,8 +2,8 @@ import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type { Command } from 'commander';
 import type { Context } from '../../context.ts';
 import { exitCodes } from '../../exit-codes.ts';
-import { GatewayClient } from '../../gateway-client.ts';
-import { addTargetOptions, findTarget, type TargetOptions } from '../../target.ts';
+import { type GatewayClient, gatewayFor } from '../../gateway-client.ts';
+import { addTargetOptions, type TargetOptions } from '../../target.ts';
 import { requireConsent } from '../../terminal/confirm.ts';
 import { parsePastTime } from '../../terminal/past-time.ts';
 import { wholeNumber } from '../../terminal/whole-number.ts';
@@ -58,7 +58,7 @@ Examples:
     );
   addTargetOptions(command);
   command.action(async (group: string, options: DefineOptions) => {
-    const client = new GatewayClient(await findTarget(context, options));
+    const client = await gatewayFor(context, options);
     const { topic: topics, ordered, maxAttempts, maxInFlight, skipBefore } = options;
     await change(context, client, group, { topics, ordered, maxAttempts, maxInFlight, skipBefore });
   });
@@ -76,7 +76,7 @@ export function addPauseAndResume(queue: Command, context: Context): void {
       .addHelpText('after', `\nExample:\n  grapevine queue ${name} invoices`);
     addTargetOptions(command);
     command.action(async (group: string, options: TargetOptions) => {
-      const client = new GatewayClient(await findTarget(context, options));
+      const client = await gatewayFor(context, options);
       await requireGroup(client, group);
       await change(context, client, group, { paused });
     });
@@ -100,7 +100,7 @@ Example:
     );
   addTargetOptions(command);
   command.action(async (group: string, { yes = false, ...options }: RemoveOptions) => {
-    const client = new GatewayClient(await findTarget(context, options));
+    const client = await gatewayFor(context, options);
     if (!yes) {
       const { depth } = await client.get(groupSchema, pathOf(group));
       const left = depth === 1 ? 'one unsettled message' : `${depth} unsettled messages`;
@@ -120,7 +120,7 @@ export function addReplay(queue: Command, context: Context): void {
     .addHelpText('after', '\nOther groups are not affected.\nExample:\n  grapevine queue replay invoices --from 2h');
   addTargetOptions(command);
   command.action(async (group: string, { from, ...options }: ReplayOptions) => {
-    const client = new GatewayClient(await findTarget(context, options));
+    const client = await gatewayFor(context, options);
     await requireGroup(client, group);
     const { depth } = await client.post(groupSchema, `${pathOf(group)}/replay`, { from });
     context.stdout.write(`Repeats the messages since ${from}: ${depth} are unsettled now.\n`);
@@ -128,6 +128,6 @@ export function addReplay(queue: Command, context: Context): void {
 }
 
 async function change(context: Context, client: GatewayClient, group: string, settings: object): Promise<void> {
-  const changed = await client.patch(groupSchema, pathOf(group), settings);
+  const changed = await client.call(groupSchema, { method: 'PATCH', path: pathOf(group), body: settings });
   context.stdout.write(`${settingsOf(changed)}\n`);
 }
