@@ -32,8 +32,8 @@ const stampFile = join(root, 'node_modules/.grapevine-setup');
 
 const consoleFolder = join(root, 'bff-web/console');
 const consoleStampFile = join(root, 'node_modules/.grapevine-console');
-/** Sources of the console: its own files, and the verifier that it shares with the services. */
-const consoleSources = [consoleFolder, join(root, 'shared/src')];
+/** Sources of the console: its own files, the client library, and the verifier that it shares with the services. */
+const consoleSources = [consoleFolder, join(root, 'client/src'), join(root, 'shared/src')];
 
 /**
  * System programs that tests and benchmarks need. `debian` is the package that contains them, or several. With `file`, only this

@@ -1,20 +1,14 @@
+import { type MessageData, messageFields } from '@grapevine/client/message.ts';
 import { z } from 'zod';
 
-const messageSchema = z.object({
-  id: z.string(),
-  topic: z.string(),
-  author: z.string(),
-  contentType: z.string(),
-  body: z.string(),
-  headers: z.record(z.string(), z.string()).nullable(),
-  key: z.string().nullable(),
-  origin: z.string(),
-  seq: z.number(),
-  createdAt: z.string(),
-});
-export type Message = z.infer<typeof messageSchema>;
+export interface Message extends MessageData {
+  readonly origin: string;
+  readonly seq: number;
+}
+/** The library declares the fields of a message, and GraphQL guarantees their types. */
+const messageSchema = z.custom<Message>((value) => typeof value === 'object' && value !== null);
 
-const fields = 'id topic author contentType body headers key origin seq createdAt';
+const fields = `${messageFields} origin seq`;
 
 const topicSchema = z.object({ name: z.string(), count: z.number(), lastMessageAt: z.string() });
 export type Topic = z.infer<typeof topicSchema>;

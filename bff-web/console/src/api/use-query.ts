@@ -1,6 +1,6 @@
 import { useCallback, useEffect, useState } from 'preact/hooks';
 import type { z } from 'zod';
-import { ApiError, ask } from './graphql.ts';
+import { type ApiError, apiErrorOf, ask } from './graphql.ts';
 import { signOut } from './session.ts';
 
 export interface Asked<Data> {
@@ -30,8 +30,8 @@ export function useQuery<Data>(
       .then((data) => wanted && setAnswer({ key, round, data }))
       .catch((error: unknown) => {
         if (!wanted) return;
-        const problem = error instanceof ApiError ? error : new ApiError(String(error), '');
-        if (problem.refused) signOut(problem.message);
+        const problem = apiErrorOf(error);
+        if (problem.code === 'UNAUTHENTICATED') signOut(problem.message);
         else setAnswer({ key, round, problem });
       });
     return () => {

@@ -1,14 +1,14 @@
+import { backoffMs } from '@grapevine/shared/backoff.ts';
 import { useEffect, useState } from 'preact/hooks';
 import type { z } from 'zod';
-import { ApiError, subscribe } from './graphql.ts';
+import { apiErrorOf, subscribe } from './graphql.ts';
 import { signOut } from './session.ts';
 
 /** `refused` means that a retry would fail too. */
 export type Connection = 'connecting' | 'live' | 'lost' | 'refused';
 
-/** Milliseconds between two attempts: short, so that a restarted BFF is detected quickly. */
-const firstRetryMs = 300;
-const longestRetryMs = 3_000;
+/** Short pauses between attempts, so that a restarted BFF is detected quickly. */
+const backoff = { firstMs: 300, maxMs: 3_000 };
 
 export interface Subscribed {
   readonly connection: Connection;
@@ -28,24 +28,24 @@ export function useSubscription<Data>(
   useEffect(() => {
     const ended = new AbortController();
     const follow = async (): Promise<void> => {
-      for (let pauseMs = firstRetryMs; !ended.signal.aborted; ) {
+      for (let retry = 0; !ended.signal.aborted; ) {
         let problem = 'The server ended the connection.';
         try {
           for await (const data of subscribe(schema, document, JSON.parse(key), ended.signal)) {
-            pauseMs = firstRetryMs;
+            retry = 0;
             setState((before) => (before.connection === 'live' ? before : { connection: 'live', problem: undefined }));
             take(data);
           }
         } catch (error) {
           if (ended.signal.aborted) return;
-          if (error instanceof ApiError && error.refused) return signOut(error.message);
-          problem = error instanceof ApiError ? error.message : 'The connection broke.';
-          if (error instanceof ApiError && !error.retryable) return setState({ connection: 'refused', problem });
+          const { message, code, retryable } = apiErrorOf(error);
+          if (code === 'UNAUTHENTICATED') return signOut(message);
+          if (!retryable) return setState({ connection: 'refused', problem: message });
+          problem = message;
         }
         if (ended.signal.aborted) return;
         setState({ connection: 'lost', problem });
-        await new Promise((resolve) => setTimeout(resolve, pauseMs));
-        pauseMs = Math.min(longestRetryMs, pauseMs * 2);
+        await new Promise((resolve) => setTimeout(resolve, backoffMs(backoff, retry++)));
       }
     };
     void follow();

@@ -1,6 +1,6 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { ApiError } from '../api/graphql.ts';
+import { type ApiError, apiErrorOf } from '../api/graphql.ts';
 import { Problem } from './problem.tsx';
 
 interface ConfirmDialogProps {
@@ -33,7 +33,7 @@ export function ConfirmDialog(props: ConfirmDialogProps) {
         dialog.current?.close();
       })
       .catch((error: unknown) => {
-        setProblem(error instanceof ApiError ? error : new ApiError(String(error), ''));
+        setProblem(apiErrorOf(error));
         setBusy(false);
       });
   };

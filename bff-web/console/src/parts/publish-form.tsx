@@ -1,5 +1,5 @@
 import { useCallback, useRef, useState } from 'preact/hooks';
-import { ApiError, ask } from '../api/graphql.ts';
+import { type ApiError, apiErrorOf, ask } from '../api/graphql.ts';
 import { publishMutation, publishSchema, seenSchema, seenSubscription } from '../api/messages.ts';
 import { useSubscription } from '../api/use-subscription.ts';
 import { counted } from '../format.ts';
@@ -49,7 +49,7 @@ export function PublishForm({ topic, nodes }: PublishFormProps) {
     setBusy(true);
     setProblem(undefined);
     publish()
-      .catch((error: unknown) => setProblem(error instanceof ApiError ? error : new ApiError(String(error), '')))
+      .catch((error: unknown) => setProblem(apiErrorOf(error)))
       .finally(() => setBusy(false));
   };
   return (

@@ -6,7 +6,7 @@ interface ReleaseProps {
 /** Digits of a commit that are shown. The title has all. */
 const shownDigits = 7;
 
-/** Shows the version and the commit that a process runs. Processes of release 0.1.0 do not report them. */
+/** Shows the version and the commit that a process runs. */
 export function Release({ version, commit }: ReleaseProps) {
   if (version === null) return <span class="release">unknown</span>;
   return (

@@ -1,6 +1,6 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { type RepairReport, repairMutation, repairSchema, type SetAsideReport } from '../api/comparison.ts';
-import { ApiError, ask } from '../api/graphql.ts';
+import { type ApiError, apiErrorOf, ask } from '../api/graphql.ts';
 import { count, printable } from '../format.ts';
 import { Problem } from './problem.tsx';
 
@@ -26,8 +26,7 @@ export function RepairDialog({ origin, keep, node, onClose }: RepairDialogProps)
     const answer = await ask(repairSchema, repairMutation, { node, adopt: keep, origin, dryRun });
     return answer.repair;
   };
-  const fail = (error: unknown): void =>
-    setProblem(error instanceof ApiError ? error : new ApiError(String(error), ''));
+  const fail = (error: unknown): void => setProblem(apiErrorOf(error));
   useEffect(() => {
     dialog.current?.showModal();
     repair(true).then(setPlan).catch(fail);
