@@ -53,7 +53,7 @@ function startEndpoint(
     clock,
     random: new SeededRandom(1),
     metrics: new DeliveryMetrics(registry),
-    log,
+    logger: log,
     pause: async (ms) => {
       await mayContinue;
       clock.advance(ms);

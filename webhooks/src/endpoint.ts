@@ -6,8 +6,8 @@ import { idOfRun } from '@grapevine/shared/contracts/queue-headers.ts';
 import type { Stoppable } from '@grapevine/shared/lifecycle.ts';
 import type { Random } from '@grapevine/shared/random.ts';
 import type { Logger } from 'pino';
-import { Breaker } from './breaker.ts';
 import type { DeliveryMetrics } from './delivery-metrics.ts';
+import { EndpointBreaker } from './endpoint-breaker.ts';
 import type { Receiver } from './receiver.ts';
 import { maxAttempts, retryDelayMs } from './retry-schedule.ts';
 
@@ -20,7 +20,7 @@ export interface EndpointPorts {
   readonly clock: Clock;
   readonly random: Random;
   readonly metrics: DeliveryMetrics;
-  readonly log: Logger;
+  readonly logger: Logger;
   /** Resolves after some milliseconds, or when the signal is aborted. */
   readonly pause?: typeof pause;
 }
@@ -59,7 +59,7 @@ export class Endpoint implements Stoppable {
   readonly #config: EndpointConfig;
   readonly #ports: EndpointPorts;
   readonly #pause: typeof pause;
-  readonly #breaker = new Breaker();
+  readonly #breaker: EndpointBreaker;
   /** Ends the work on the queue. */
   readonly #stopping = new AbortController();
   /** Ends open requests. */
@@ -73,6 +73,7 @@ export class Endpoint implements Stoppable {
     this.name = name;
     this.#config = config;
     this.#ports = ports;
+    this.#breaker = new EndpointBreaker(ports.clock);
     this.#pause = ports.pause ?? pause;
     ports.metrics.setFailing(name, false);
     this.#running = this.#run();
@@ -107,7 +108,7 @@ export class Endpoint implements Stoppable {
 
   async #run(): Promise<void> {
     const { signal } = this.#stopping;
-    const { queue, metrics, log } = this.#ports;
+    const { queue, metrics, logger } = this.#ports;
     while (!signal.aborted) {
       try {
         // Only a new endpoint skips something: it begins with the messages that are published from now on.
@@ -122,7 +123,7 @@ export class Endpoint implements Stoppable {
       } catch (error) {
         if (signal.aborted) return;
         const reason = reasonOf(error);
-        log.error({ reason }, 'cannot read the messages of this endpoint');
+        logger.error({ reason }, 'cannot read the messages of this endpoint');
         this.#state = { state: 'failed' };
         this.#reason = reason;
         metrics.setFailing(this.name, true);
@@ -132,14 +133,14 @@ export class Endpoint implements Stoppable {
   }
 
   async #work(): Promise<void> {
-    const { queue, clock, log } = this.#ports;
+    const { queue, clock, logger } = this.#ports;
     const { signal } = this.#stopping;
     while (!signal.aborted) {
-      const waitMs = this.#breaker.waitMs(clock.monotonicMs());
+      const { waitMs } = this.#breaker;
       if (waitMs > 0) {
         const until = new Date(clock.wallMs() + waitMs).toISOString();
         this.#state = { state: 'waiting', until };
-        log.warn({ until, reason: this.#reason }, 'webhooks wait, because the receiver fails');
+        logger.warn({ until, reason: this.#reason }, 'webhooks wait, because the receiver fails');
         await this.#pause(waitMs, signal);
       }
       this.#state = { state: 'delivering' };
@@ -149,7 +150,7 @@ export class Endpoint implements Stoppable {
         try {
           await this.#deliver(job);
         } finally {
-          if (this.#breaker.isTrial !== isTrial || this.#breaker.waitMs(clock.monotonicMs()) > 0) round.abort();
+          if (this.#breaker.isTrial !== isTrial || this.#breaker.waitMs > 0) round.abort();
         }
       };
       const concurrency = isTrial ? 1 : this.#config.concurrency;
@@ -159,7 +160,7 @@ export class Endpoint implements Stoppable {
 
   /** Throws `RetryLater` if the webhook was not delivered. */
   async #deliver(job: Job): Promise<void> {
-    const { queue, receiver, clock, random, metrics, log } = this.#ports;
+    const { queue, receiver, clock, random, metrics, logger } = this.#ports;
     const startMs = clock.monotonicMs();
     const { signal } = this.#cancelling;
     const id = idOfRun(job.id, job.headers);
@@ -172,7 +173,7 @@ export class Endpoint implements Stoppable {
     if (outcome.kind === 'delivered') {
       this.#breaker.succeeded();
       this.#reason = undefined;
-      log.debug(delivery, 'delivered a webhook');
+      logger.debug(delivery, 'delivered a webhook');
       return;
     }
     const reason = outcome.kind === 'gone' ? 'the receiver wants no more webhooks (410)' : outcome.reason;
@@ -180,12 +181,12 @@ export class Endpoint implements Stoppable {
     if (outcome.kind === 'gone') {
       // Every node remembers it, so it lasts until an operator lets the group continue.
       await queue.define({ paused: true });
-      log.error({ ...delivery, reason }, 'this endpoint is paused until an operator lets it continue');
+      logger.error({ ...delivery, reason }, 'this endpoint is paused until an operator lets it continue');
       throw new RetryLater(reason, 0);
     }
-    this.#breaker.failed(nowMs, outcome, job.attempt);
+    this.#breaker.failed(outcome, job.attempt);
     const delayMs = Math.max(outcome.retryAfterMs ?? 0, retryDelayMs(job.attempt, random));
-    log.warn({ ...delivery, reason, retryInMs: Math.round(delayMs) }, 'a webhook was not delivered');
+    logger.warn({ ...delivery, reason, retryInMs: Math.round(delayMs) }, 'a webhook was not delivered');
     throw new RetryLater(reason, delayMs);
   }
 }

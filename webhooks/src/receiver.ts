@@ -5,7 +5,7 @@ import type { EndpointConfig } from '@grapevine/shared/config/schema.ts';
 import { connectionError } from '@grapevine/shared/http/connection-error.ts';
 import { checkedLookup } from '@grapevine/shared/http/forbidden-target.ts';
 import { release } from '@grapevine/shared/release.ts';
-import type { Failure } from './breaker.ts';
+import type { Failure } from './endpoint-breaker.ts';
 import { retryAfterMs } from './retry-after.ts';
 import { signatureHeaders } from './signature.ts';
 import type { TargetRules } from './target-rules.ts';
@@ -39,7 +39,7 @@ export interface ReceiverOptions {
 /** The server that an endpoint's URL names. Uses Node's HTTP client, because undici fails on a `100 Continue` that it did not ask for. */
 export class Receiver {
   readonly #config: EndpointConfig;
-  /** With names in lower case, so that a configured header replaces the usual one. */
+  /** With names in lower case, so that a configured header replaces the default one. */
   readonly #headers: Readonly<Record<string, string>>;
   readonly #url: URL;
   readonly #rules: TargetRules;

@@ -26,15 +26,15 @@ interface EndpointSettings {
 }
 
 /** Starts the service. Throws `PORT_TAKEN` if its port is in use. Endpoints that change in the configuration file change without a restart. */
-export async function startWebhooks(config: Config, log: Logger, sources: ConfigSources): Promise<StartedService> {
+export async function startWebhooks(config: Config, logger: Logger, sources: ConfigSources): Promise<StartedService> {
   const { host, port } = config.webhooks;
   const registry = createMetrics(serviceName, instanceId(config.webhooks));
   const metrics = new DeliveryMetrics(registry);
   let failure: GrapevineError | undefined;
   const grapevine = connectToGateway(config.webhooks, (error) => {
     failure = error;
-    if (error === undefined) log.info('the gateway responds again');
-    else log.warn({ reason: error.message }, 'the gateway does not respond; webhooks wait');
+    if (error === undefined) logger.info('the gateway responds again');
+    else logger.warn({ reason: error.message }, 'the gateway does not respond; webhooks wait');
   });
   const endpoints = new ConfiguredParts('endpoints', (name, settings: EndpointSettings) => {
     const queue = grapevine.queue(`webhooks/${name}`);
@@ -46,7 +46,7 @@ export async function startWebhooks(config: Config, log: Logger, sources: Config
       clock: systemClock,
       random: systemRandom,
       metrics,
-      log: log.child({ endpoint: name }),
+      logger: logger.child({ endpoint: name }),
     });
   });
   await using opened = new AsyncDisposableStack();
@@ -58,9 +58,10 @@ export async function startWebhooks(config: Config, log: Logger, sources: Config
   const http = await listen(server, { name: serviceName, host, port, portFlag, drainMs: 0 });
   opened.defer(() => http.stop());
   opened.defer(() => endpoints.stop());
-  if (Object.keys(config.webhooks.endpoints).length === 0) log.warn('the configuration has no endpoints for webhooks');
+  if (Object.keys(config.webhooks.endpoints).length === 0)
+    logger.warn('the configuration has no endpoints for webhooks');
   await endpoints.apply(settingsIn(config.webhooks));
-  const file = await watchConfig(sources, log);
+  const file = await watchConfig(sources, logger);
   file?.onChange((next) => void endpoints.apply(settingsIn(next.webhooks)));
   opened.defer(() => file?.stop());
   const running = opened.move();

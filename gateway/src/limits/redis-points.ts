@@ -1,8 +1,9 @@
 import { setTimeout as delay } from 'node:timers/promises';
+import { Breaker } from '@grapevine/shared/breaker.ts';
+import { systemClock } from '@grapevine/shared/clock.ts';
 import type { RedisLimitsConfig } from '@grapevine/shared/config/schema.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { redisFailure } from '@grapevine/shared/redis-failure.ts';
-import CircuitBreaker from 'opossum';
 import type { Logger } from 'pino';
 import { RateLimiterRedis } from 'rate-limiter-flexible';
 import {
@@ -23,12 +24,8 @@ const restMs = 1_000;
 /** How long a start waits for the connection. Without one, rates are first counted in memory. */
 const firstConnectMs = 1_000;
 
-interface PointRequest {
-  readonly shared: PointStore;
-  readonly insurance: PointStore;
-  readonly key: string;
-  readonly points: number;
-}
+/** Any failure opens the breaker: counting in memory for a second costs nothing. */
+const threshold = { failureRatio: 0, volume: 0, windowMs: restMs };
 
 /**
  * Counts points in Redis, for all gateways that use it, and in this gateway's memory while Redis is unavailable.
@@ -45,46 +42,31 @@ interface PointRequest {
  */
 export class RedisPoints implements PointSource {
   readonly #connection: RedisConnection;
-  readonly #gateways: number;
-  readonly #breaker: CircuitBreaker<[PointRequest], PointsTaken>;
-  #lastReason = '';
+  readonly #config: RedisLimitsConfig;
+  readonly #logger: Logger;
+  readonly #breaker: Breaker;
+  /** Why Redis is unavailable; empty while it is available. It can change, for example when Redis starts again. */
+  #reason = '';
 
-  private constructor({ url, timeoutMs, gateways }: RedisLimitsConfig, connection: RedisConnection, log: Logger) {
-    this.#gateways = gateways;
+  private constructor(config: RedisLimitsConfig, connection: RedisConnection, logger: Logger) {
+    this.#config = config;
     this.#connection = connection;
-    this.#breaker = new CircuitBreaker(({ shared, key, points }) => shared.take(key, points), {
-      name: 'redis',
-      timeout: timeoutMs,
-      resetTimeout: restMs,
-      // Any failure opens it: counting in memory for a second costs nothing.
-      errorThresholdPercentage: 0,
-      volumeThreshold: 0,
-      rollingPercentilesEnabled: false,
-      enableSnapshots: false,
-    });
-    this.#breaker.fallback(({ insurance, key, points }: PointRequest) => insurance.take(key, points));
-    this.#breaker.on('failure', (error: NodeJS.ErrnoException) => {
-      // Without a connection, a command's own error says only that.
-      this.#lastReason = connection.failure ?? redisFailure(error, url);
-      // After a failover, a connection can stay open to a server that has become a replica, or that has vanished.
-      const staysSilent = error.code === 'ETIMEDOUT' && this.#breaker.halfOpen;
-      if (staysSilent || error.message.includes('READONLY')) connection.reconnect();
-    });
-    this.#reportChanges(log);
+    this.#logger = logger;
+    this.#breaker = new Breaker({ threshold, resetMs: () => restMs, timeoutMs: config.timeoutMs, clock: systemClock });
   }
 
   /**
    * Connects if Redis is available; otherwise keeps trying in the background. Throws `CONFIG_INVALID` if the password or
    * the certificates cannot be read.
    */
-  static async open(config: RedisLimitsConfig, log: Logger): Promise<RedisPoints> {
+  static async open(config: RedisLimitsConfig, logger: Logger): Promise<RedisPoints> {
     const connection = await connectTo(config);
     await Promise.race([connection.first, delay(firstConnectMs, undefined, { ref: false })]);
-    return new RedisPoints(config, connection, log);
+    return new RedisPoints(config, connection, logger);
   }
 
   get countedIn(): CountedIn {
-    return this.#breaker.closed ? 'redis' : 'insurance';
+    return this.#breaker.state === 'closed' ? 'redis' : 'insurance';
   }
 
   readonly open: OpenPointStore = (name, rate, maxKeys) => {
@@ -95,27 +77,41 @@ export class RedisPoints implements PointSource {
       new RateLimiterRedis({ ...place, ...windows.lasting }),
       new RateLimiterRedis({ ...place, ...windows.stock }),
     );
-    const insurance = new MemoryPoints(shareOf(rate, this.#gateways), maxKeys);
-    return { take: (key, points) => this.#breaker.fire({ shared, insurance, key, points }) };
+    const insurance = new MemoryPoints(shareOf(rate, this.#config.gateways), maxKeys);
+    return { take: (key, points) => this.#take(shared, insurance, key, points) };
   };
 
   stop(): void {
-    this.#breaker.shutdown();
     this.#connection.close();
   }
 
-  #reportChanges(log: Logger): void {
-    /** Empty while Redis is available. Otherwise, the reason can change, for example when it starts again. */
-    let reason = '';
-    this.#breaker.on('open', () => {
-      if (reason === this.#lastReason) return;
-      reason = this.#lastReason;
-      log.warn({ reason }, 'Redis is unavailable: rates are counted in memory');
-    });
-    this.#breaker.on('close', () => {
-      if (reason !== '') log.info('Redis is available again: rates are counted there');
-      reason = '';
-    });
+  async #take(shared: PointStore, insurance: PointStore, key: string, points: number): Promise<PointsTaken> {
+    if (!this.#breaker.admits) return insurance.take(key, points);
+    const isTrial = this.#breaker.state === 'half-open';
+    try {
+      const taken = await this.#breaker.run(() => shared.take(key, points));
+      if (this.#reason !== '' && this.countedIn === 'redis') {
+        this.#reason = '';
+        this.#logger.info('Redis is available again: rates are counted there');
+      }
+      return taken;
+    } catch (error) {
+      this.#onFailure(error as NodeJS.ErrnoException, isTrial);
+      return insurance.take(key, points);
+    }
+  }
+
+  #onFailure(error: NodeJS.ErrnoException, isTrial: boolean): void {
+    // Without a connection, a command's own error says only that.
+    const reason = this.#connection.failure ?? redisFailure(error, this.#config.url);
+    // Further requests that were open at the first failure are not reported.
+    if (this.#reason === '' || (isTrial && reason !== this.#reason)) {
+      this.#reason = reason;
+      this.#logger.warn({ reason }, 'Redis is unavailable: rates are counted in memory');
+    }
+    // After a failover, a connection can stay open to a server that has become a replica, or that has vanished.
+    const staysSilent = isTrial && error.code === 'ETIMEDOUT';
+    if (staysSilent || error.message.includes('READONLY')) this.#connection.reconnect();
   }
 }
 

@@ -17,15 +17,11 @@ import { type RequestBody, StreamedBody } from './request-body.ts';
  */
 const maxBufferedBytes = 64 * 1024;
 
-/** The instance that gets the request. It learns the result before the client does. */
+/** The instance that gets the request. */
 export interface AttemptOwner {
   readonly idleTimeouts: IdleTimeouts;
   /** Whether its host can be reached. */
   readonly host: HostWatch;
-  /** `response` of an attempt that started at `startedMs` has resolved. */
-  onResponse(response: UpstreamResponse, request: AttemptedRequest, startedMs: number): void;
-  /** `response` has rejected. */
-  onError(error: Error, request: AttemptedRequest): void;
   /** The connection is free again, or closed. */
   onFinished(): void;
 }
@@ -60,7 +56,6 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
   readonly #owner: AttemptOwner;
   readonly #request: AttemptedRequest;
   readonly #idleTimeoutMs: number;
-  readonly #startedMs: number;
   #resolve: (response: UpstreamResponse) => void = () => {};
   #reject: (error: Error) => void = () => {};
   #outgoing: OutgoingRequest | undefined = undefined;
@@ -79,8 +74,8 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
   #isFinished = false;
   #unsubscribeFromHost: (() => void) | undefined = undefined;
 
-  /** `idleTimeoutMs`: longest time without any data. `startedMs`: the current monotonic time. */
-  constructor(owner: AttemptOwner, request: AttemptedRequest, idleTimeoutMs: number, startedMs: number) {
+  /** `idleTimeoutMs`: longest time without any data. */
+  constructor(owner: AttemptOwner, request: AttemptedRequest, idleTimeoutMs: number) {
     super();
     this.response = new Promise((resolve, reject) => {
       this.#resolve = resolve;
@@ -89,7 +84,6 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
     this.#owner = owner;
     this.#request = request;
     this.#idleTimeoutMs = idleTimeoutMs;
-    this.#startedMs = startedMs;
     this.timeoutTicks = IdleTimeouts.timeoutTicks(idleTimeoutMs);
     owner.idleTimeouts.add(this);
     if (request.body instanceof StreamedBody) {
@@ -167,7 +161,7 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
   failed(error: Error, sent: boolean): void {
     this.#finish();
     if (this.#isStreaming) this.#reader?.abort();
-    else this.#fail(explainFailure(error, sent));
+    else this.#reject(explainFailure(error, sent));
   }
 
   pipeTo(reader: ResponseReader): void {
@@ -189,7 +183,7 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
     if (this.#isFinished) return;
     this.#finish();
     this.#outgoing?.cancel();
-    if (!this.#isStreaming) this.#fail(new ClientDisconnected('the client went away'));
+    if (!this.#isStreaming) this.#reject(new ClientDisconnected('the client went away'));
   }
 
   /** Ends the attempt before its timeout if the host has vanished. */
@@ -238,13 +232,7 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
 
   #settle(response: UpstreamResponse): void {
     this.settledResponse = response;
-    this.#owner.onResponse(response, this.#request, this.#startedMs);
     this.#resolve(response);
-  }
-
-  #fail(error: Error): void {
-    this.#owner.onError(error, this.#request);
-    this.#reject(error);
   }
 
   #bufferedBody(): Buffer {

@@ -22,14 +22,14 @@ type Discovered = Exclude<UpstreamConfig, readonly string[]>;
 
 /** Finds the instances of upstreams. Equal configurations share one registry. */
 export class Discovery {
-  readonly #log: Logger;
+  readonly #logger: Logger;
   readonly #registries = new RefCountedMap<Promise<DiscoveredInstances>>((found) => {
     // If it could not be opened, there is nothing to stop.
     found.then((one) => one.stop()).catch(() => {});
   });
 
-  constructor(log: Logger) {
-    this.#log = log;
+  constructor(logger: Logger) {
+    this.#logger = logger;
   }
 
   /**
@@ -53,7 +53,7 @@ export class Discovery {
   async #acquire(upstream: UpstreamConfig): Promise<Reference<InstanceSource>> {
     if (Array.isArray(upstream)) return { value: staticSource(upstream), [Symbol.dispose]: () => {} };
     const config = upstream as Discovered;
-    const reference = this.#registries.acquire(JSON.stringify(config), () => discover(config, this.#log));
+    const reference = this.#registries.acquire(JSON.stringify(config), () => discover(config, this.#logger));
     try {
       return { value: await reference.value, [Symbol.dispose]: () => reference[Symbol.dispose]() };
     } catch (error) {
@@ -67,10 +67,12 @@ function staticSource(urls: readonly string[]): InstanceSource {
   return { urls: () => urls, rankOf: () => unranked, onChange: () => () => {} };
 }
 
-async function discover(config: Discovered, log: Logger): Promise<DiscoveredInstances> {
+async function discover(config: Discovered, logger: Logger): Promise<DiscoveredInstances> {
   const registry =
-    config.kind === 'file' ? FileRegistry.open({ path: config.path, log }) : DnsRegistry.open({ ...config, log });
-  return new DiscoveredInstances(await registry, config.scheme, log);
+    config.kind === 'file'
+      ? FileRegistry.open({ path: config.path, log: logger })
+      : DnsRegistry.open({ ...config, log: logger });
+  return new DiscoveredInstances(await registry, config.scheme, logger);
 }
 
 /**
@@ -80,14 +82,14 @@ async function discover(config: Discovered, log: Logger): Promise<DiscoveredInst
 class DiscoveredInstances implements InstanceSource {
   readonly #registry: PeerRegistry;
   readonly #scheme: string;
-  readonly #log: Logger;
+  readonly #logger: Logger;
   readonly #listeners = new Set<() => void>();
   #ranks: ReadonlyMap<string, Rank> = new Map();
 
-  constructor(registry: PeerRegistry, scheme: string, log: Logger) {
+  constructor(registry: PeerRegistry, scheme: string, logger: Logger) {
     this.#registry = registry;
     this.#scheme = scheme;
-    this.#log = log;
+    this.#logger = logger;
     this.#update(registry.peers());
     registry.onChange((peers) => this.#update(peers));
   }
@@ -113,7 +115,7 @@ class DiscoveredInstances implements InstanceSource {
   #update(peers: readonly PeerAddress[]): void {
     const reason = peers.map(({ host }) => forbiddenTarget(host)).find((one) => one !== undefined);
     if (reason !== undefined) {
-      this.#log.error({ reason }, 'cannot use the instances that were found; the previous ones remain in use');
+      this.#logger.error({ reason }, 'cannot use the instances that were found; the previous ones remain in use');
       return;
     }
     this.#ranks = new Map(

@@ -61,7 +61,7 @@ export class Exchange {
   /** Starts an attempt at an instance. */
   startAttempt(instance: TriedInstance & AttemptOwner, nowMs: number): Attempt {
     const { idleTimeoutMs, deadlineMs } = this.options;
-    const attempt = new Attempt(instance, this.options, Math.min(idleTimeoutMs, deadlineMs - nowMs), nowMs);
+    const attempt = new Attempt(instance, this.options, Math.min(idleTimeoutMs, deadlineMs - nowMs));
     this.tried.push(instance);
     this.#attempts.push(attempt);
     if (this.#cancelled) attempt.cancel();

@@ -44,7 +44,7 @@ export interface HealthCheckPorts {
 /** Share of the interval before the first check: a gateway with a wrong key must not appear ready for long. */
 const firstCheckShare = 0.1;
 
-/** Consecutive checks without a single byte from an instance after which it counts as hung. With the usual times, less than a job's lease. */
+/** Consecutive checks without a single byte from an instance after which it counts as hung. With the default times, less than a job's lease. */
 const hungAfter = 3;
 
 /** Regularly checks the health of an instance, whether or not it gets requests. */
@@ -89,16 +89,8 @@ export class HealthCheck {
 
   async #probe(): Promise<'passed' | 'failed' | 'timeout'> {
     const { path, timeoutMs } = this.#options;
-    const ignore = (): void => {};
-    // The results of checks do not count for the breaker.
-    const owner = {
-      idleTimeouts: this.#idleTimeouts,
-      host: this.#instance.host,
-      onResponse: ignore,
-      onError: ignore,
-      onFinished: ignore,
-    };
-    const attempt = new Attempt(owner, probeRequest, timeoutMs, 0);
+    const owner = { idleTimeouts: this.#idleTimeouts, host: this.#instance.host, onFinished: () => {} };
+    const attempt = new Attempt(owner, probeRequest, timeoutMs);
     this.#attempt = attempt;
     const headers = ['user-agent', 'grapevine-gateway', identityHeader, this.#ports.signIdentity()];
     attempt.outgoing = this.#instance.probe({ method: 'GET', path, headers, body: undefined, upgrade: false }, attempt);
@@ -136,7 +128,7 @@ export class HealthCheck {
   }
 }
 
-/** Returns what a BFF reports about its code. Other services, and BFFs of release 0.1.0, report nothing. */
+/** Returns what a BFF reports about its code. Other services report nothing. */
 function releaseIn({ body }: UpstreamResponse): Release {
   if (!Buffer.isBuffer(body)) return unknownRelease;
   try {

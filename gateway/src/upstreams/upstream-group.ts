@@ -1,4 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
+import { backoffMs } from '@grapevine/shared/backoff.ts';
 import type { Clock } from '@grapevine/shared/clock.ts';
 import type { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Random } from '@grapevine/shared/random.ts';
@@ -9,7 +10,7 @@ import { byPriority, chooseByWeight, type Rank, unranked } from './ranked-choice
 import { StreamedBody } from './request-body.ts';
 import { RetryBudget } from './retry-budget.ts';
 import { isIdempotent, type RetryTarget, retryTargetAfter } from './retry-policy.ts';
-import { breakerOpen, overloaded, type UpstreamInstance } from './upstream-instance.ts';
+import type { UpstreamInstance } from './upstream-instance.ts';
 
 export interface RetryOptions {
   /** Attempts per request, including the first. */
@@ -148,7 +149,8 @@ export class UpstreamGroup {
   /** Full jitter, so that requests that failed together are not retried together. */
   async #backOff({ tried, options }: Exchange): Promise<void> {
     const { clock, random } = this.#ports;
-    const longest = 2 * this.#retry.backoffMs * 2 ** (tried.length - 1);
+    const longest =
+      2 * backoffMs({ firstMs: this.#retry.backoffMs, maxMs: Number.POSITIVE_INFINITY }, tried.length - 1);
     const left = options.deadlineMs - clock.monotonicMs();
     await delay(Math.min(left, longest * random.float()));
   }
@@ -165,8 +167,9 @@ export class UpstreamGroup {
     const byWeight = chooseByWeight(candidates, this.#rankOf, this.#ports.random);
     if (byWeight !== undefined) return byWeight;
     const [first, second] = [this.#randomOf(candidates), this.#randomOf(candidates)];
-    if (first === undefined || second === undefined) throw this.#unavailableError();
-    return second.cost < first.cost ? second : first;
+    if (first !== undefined && second !== undefined) return second.cost < first.cost ? second : first;
+    for (const instance of this.instances) instance.countRefusal();
+    throw this.#unavailableError();
   }
 
   /** Returns the error for a request that no instance accepts. */
@@ -221,6 +224,20 @@ function healthyOrAll(level: readonly UpstreamInstance[]): readonly UpstreamInst
   const healthy = reachable.filter((instance) => instance.healthy && !instance.ejected);
   const usable = healthy.length >= reachable.length * maxUnhealthyShare ? healthy : reachable;
   return usable.every(({ host }) => host.doubtful) ? usable : usable.filter(({ host }) => !host.doubtful);
+}
+
+/** Returns the error for a request while a breaker is open. Clients may retry when it closes. */
+function breakerOpen(resetMs: number): RequestNotSent {
+  const message = 'The service behind the gateway keeps failing. The gateway will try it again later.';
+  return new RequestNotSent('other-instance', 'UNAVAILABLE', message, {
+    retryAfterSeconds: Math.ceil(resetMs / 1_000),
+  });
+}
+
+/** Returns the error for a request while too many are open. */
+function overloaded(): RequestNotSent {
+  const message = 'Too many requests are open at the service behind the gateway.';
+  return new RequestNotSent('other-instance', 'OVERLOADED', message, { retryAfterSeconds: 1 });
 }
 
 /** Returns the error for a request when no instance was found. */

@@ -1,3 +1,10 @@
+import {
+  Breaker,
+  type BreakerState,
+  type BreakerWindow,
+  type CallOutcome,
+  type FailureRatio,
+} from '@grapevine/shared/breaker.ts';
 import type { Clock } from '@grapevine/shared/clock.ts';
 import { partialFailureHeader } from '@grapevine/shared/contracts/headers.ts';
 import { guardedLookup } from '@grapevine/shared/http/forbidden-target.ts';
@@ -10,9 +17,8 @@ import type { Release } from '@grapevine/shared/release.ts';
 import { outcomeOf } from '../rpc/grpc-status.ts';
 import type { UpstreamResponse } from '../upstream-response.ts';
 import type { AttemptedRequest, AttemptOwner } from './attempt.ts';
-import { Breaker, type BreakerOptions, type BreakerState, type BreakerWindow } from './breaker.ts';
 import { isErrorCausedByClient, isPacedByClient, isStatusCausedByClient } from './client-causes.ts';
-import { Ejection, type EjectionOptions } from './ejection.ts';
+import { type EjectionOptions, ejectionBreaker } from './ejection.ts';
 import type { Exchange } from './exchange.ts';
 import { RequestNotSent } from './failures.ts';
 import { Http2Upstream } from './http2-upstream.ts';
@@ -28,7 +34,8 @@ export interface InstanceOptions {
   readonly maxInFlight: number;
   /** Whether health checks use HTTP/2, because requests do. */
   readonly speaksHttp2: boolean;
-  readonly breaker: BreakerOptions;
+  /** `resetMs`: how long it stays open before it admits a single request. */
+  readonly breaker: FailureRatio & { readonly resetMs: number };
   readonly ejection: EjectionOptions;
 }
 
@@ -81,7 +88,7 @@ export class UpstreamInstance implements AttemptOwner {
   readonly #engines: Readonly<Record<Engine, Upstream>>;
   readonly #breaker: Breaker;
   readonly #latency = new Latency();
-  readonly #ejection: Ejection;
+  readonly #ejection: Breaker;
   #inFlight = 0;
   /** Undefined until it is retired. */
   #onUnused: (() => void) | undefined;
@@ -92,7 +99,7 @@ export class UpstreamInstance implements AttemptOwner {
     this.#options = options;
     this.#clock = clock;
     this.idleTimeouts = idleTimeouts;
-    this.#ejection = new Ejection(options.ejection);
+    this.#ejection = ejectionBreaker(options.ejection, clock);
     const certificates = url.startsWith('https:') ? tls : undefined;
     const connect = connector({ timeoutMs: options.connectMs, tls: certificates, lookup: guardedLookup });
     this.http2 = new Http2Upstream(url, { connectMs: options.connectMs, tls: certificates });
@@ -101,11 +108,11 @@ export class UpstreamInstance implements AttemptOwner {
       proxy: new ProxyUpstream(url, connect),
       http2: this.http2,
     };
-    this.#breaker = new Breaker(options.breaker);
+    this.#breaker = new Breaker({ threshold: options.breaker, resetMs: () => options.breaker.resetMs, clock });
   }
 
   get state(): BreakerState {
-    return this.#breaker.state(this.#clock.monotonicMs());
+    return this.#breaker.state;
   }
 
   get inFlight(): number {
@@ -113,7 +120,7 @@ export class UpstreamInstance implements AttemptOwner {
   }
 
   /**
-   * Estimated time for one more request: it waits for the open ones, each of which takes the usual latency. The extra
+   * Estimated time for one more request: it waits for the open ones, each of which takes the average latency. The extra
    * millisecond makes the load count before any latency is known.
    */
   get cost(): number {
@@ -122,11 +129,11 @@ export class UpstreamInstance implements AttemptOwner {
 
   /** Whether the breaker would admit a request now. A half-open breaker admits one and waits for its result. */
   get acceptsRequests(): boolean {
-    return this.hasCapacity && this.#breaker.admits(this.#clock.monotonicMs());
+    return this.hasCapacity && this.#breaker.admits;
   }
 
   get ejected(): boolean {
-    return this.#ejection.isActive(this.#clock.monotonicMs());
+    return this.#ejection.state === 'open';
   }
 
   /** Whether it may get another request, regardless of its breaker. */
@@ -135,41 +142,26 @@ export class UpstreamInstance implements AttemptOwner {
   }
 
   /**
-   * Sends an exchange, if the breaker admits it. After a failed attempt elsewhere, the breaker is ignored. Rejects like
-   * `Attempt.response`. The exchange counts as load until its connection is free again; for a stream, this is long
-   * after the response started.
+   * Sends an exchange, even if the breaker is open: a retry may have no better instance. Rejects like `Attempt.response`. The
+   * exchange counts as load until its connection is free again; for a stream, this is long after the response started.
    */
   send(exchange: Exchange): Promise<UpstreamResponse> {
-    if (!this.hasCapacity) return Promise.reject(overloaded());
+    const { options } = exchange;
     const nowMs = this.#clock.monotonicMs();
-    if (exchange.tried.length === 0 && !this.#breaker.admits(nowMs)) {
-      this.#breaker.refuse(nowMs);
-      return Promise.reject(breakerOpen(this.#options.breaker.resetMs));
-    }
-    this.#breaker.start(nowMs, isPacedByClient(exchange.options));
     this.#inFlight++;
     const attempt = exchange.startAttempt(this, nowMs);
+    const outcome = attempt.response.then(
+      (response) => this.#onResponse(response, options, nowMs),
+      (error: Error) => this.#onError(error, options),
+    );
+    this.#breaker.follow(outcome, isPacedByClient(options));
     attempt.outgoing = this.#engines[exchange.engine].send(exchange.requestAt(nowMs), attempt);
     return attempt.response;
   }
 
-  onResponse(response: UpstreamResponse, request: AttemptedRequest, startedMs: number): void {
-    const nowMs = this.#clock.monotonicMs();
-    const status = outcomeOf(response);
-    if (status >= 500 && !isPartialFailure(response)) {
-      if (isStatusCausedByClient(status, request, nowMs)) this.#breaker.abandon();
-      else this.#recordFailure(nowMs);
-      return;
-    }
-    if (!isPacedByClient(request)) this.#latency.observe(nowMs - startedMs, nowMs);
-    this.#ejection.recordSuccess();
-    this.#breaker.succeed(nowMs);
-  }
-
-  onError(error: Error, request: AttemptedRequest): void {
-    if (isErrorCausedByClient(error, request)) this.#breaker.abandon();
-    else this.#recordFailure(this.#clock.monotonicMs());
-    if (error instanceof RequestNotSent) this.host.refused();
+  /** Counts a request that no instance accepted, if this one's breaker is the reason. */
+  countRefusal(): void {
+    if (!this.#breaker.admits) this.#breaker.refuse();
   }
 
   onFinished(): void {
@@ -190,10 +182,10 @@ export class UpstreamInstance implements AttemptOwner {
       distrust: this.distrust,
       release: this.release,
       ejected: this.ejected,
-      ejections: this.#ejection.total,
+      ejections: this.#ejection.openings,
       inFlight: this.#inFlight,
       latencyMs: Math.round(this.#latency.ms * 1_000) / 1_000,
-      window: this.#breaker.window(this.#clock.monotonicMs()),
+      window: this.#breaker.window,
     };
   }
 
@@ -212,7 +204,7 @@ export class UpstreamInstance implements AttemptOwner {
   /** It accepts connections again, probably as a new process. Earlier failures do not count against that. */
   #resetFailures(): void {
     this.#breaker.close();
-    this.#ejection.reset();
+    this.#ejection.close();
   }
 
   #closeWhenUnused(): void {
@@ -221,24 +213,25 @@ export class UpstreamInstance implements AttemptOwner {
     this.close();
   }
 
-  #recordFailure(nowMs: number): void {
-    this.#ejection.recordFailure(nowMs);
-    this.#breaker.fail(nowMs);
+  #onResponse(response: UpstreamResponse, request: AttemptedRequest, startedMs: number): CallOutcome {
+    const nowMs = this.#clock.monotonicMs();
+    const status = outcomeOf(response);
+    if (status >= 500 && !isPartialFailure(response)) {
+      return isStatusCausedByClient(status, request, nowMs) ? 'abandoned' : this.#countForEjection('failed');
+    }
+    if (!isPacedByClient(request)) this.#latency.observe(nowMs - startedMs, nowMs);
+    return this.#countForEjection('succeeded');
   }
-}
 
-/** Returns the error for a request while a breaker is open. Clients may retry when it closes. */
-export function breakerOpen(resetMs: number): RequestNotSent {
-  const message = 'The service behind the gateway keeps failing. The gateway will try it again later.';
-  return new RequestNotSent('other-instance', 'UNAVAILABLE', message, {
-    retryAfterSeconds: Math.ceil(resetMs / 1_000),
-  });
-}
+  #onError(error: Error, request: AttemptedRequest): CallOutcome {
+    if (error instanceof RequestNotSent) this.host.refused();
+    return isErrorCausedByClient(error, request) ? 'abandoned' : this.#countForEjection('failed');
+  }
 
-/** Returns the error for a request while too many are open. */
-export function overloaded(): RequestNotSent {
-  const message = 'Too many requests are open at the service behind the gateway.';
-  return new RequestNotSent('other-instance', 'OVERLOADED', message, { retryAfterSeconds: 1 });
+  #countForEjection(outcome: CallOutcome): CallOutcome {
+    this.#ejection.record(outcome);
+    return outcome;
+  }
 }
 
 function isPartialFailure({ headers, trailers }: UpstreamResponse): boolean {

@@ -1,10 +1,15 @@
-import type { NodeChannel } from './node-channel.ts';
+import type { ChannelRequest } from './json-call.ts';
 import { NodeFailure } from './node-failure.ts';
 
 /** Milliseconds between two health checks. */
 const checkEveryMs = 1_000;
 /** Timeout of a health check in milliseconds: longer than a busy node needs for the simplest response. */
 const checkTimeoutMs = 2_000;
+
+interface WatchedNode {
+  readonly url: string;
+  request(request: ChannelRequest): Promise<unknown>;
+}
 
 /** A call that is watched until it is disposed. */
 export interface WatchedCall extends Disposable {
@@ -17,12 +22,12 @@ export interface WatchedCall extends Disposable {
  * health checks. One check serves all calls, because thousands of workers may wait for jobs.
  */
 export class HungNodeWatch {
-  readonly #channel: Pick<NodeChannel, 'request' | 'url'>;
+  readonly #channel: WatchedNode;
   /** With the times at which they began. */
   readonly #calls = new Map<AbortController, number>();
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(channel: Pick<NodeChannel, 'request' | 'url'>) {
+  constructor(channel: WatchedNode) {
     this.#channel = channel;
   }
 

@@ -6,6 +6,20 @@ import { failureOf, NodeFailure } from './node-failure.ts';
 /** Largest response in bytes: a page of 100 bodies of 256 KiB in which JSON escapes every byte. Limits the memory that a faulty node can fill. */
 const maxResponseBytes = 192 * 1024 * 1024;
 
+export interface ChannelRequest {
+  readonly method: 'GET' | 'POST';
+  readonly path: string;
+  readonly body?: string | undefined;
+  readonly headers: Readonly<Record<string, string>>;
+  /** Milliseconds until the complete response must have arrived. */
+  readonly timeoutMs: number;
+  /** See `Call`. */
+  readonly workGroup?: string | undefined;
+  /** See `Call`. */
+  readonly isLongPoll?: boolean | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
 export interface ChannelResponse {
   readonly status: number;
   readonly headers: ReceivedHeaders;

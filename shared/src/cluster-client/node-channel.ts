@@ -9,7 +9,7 @@ import { connector } from '../http-client/connector.ts';
 import { HttpClient } from '../http-client/http-client.ts';
 import { StreamedCall, type StreamedResponse } from '../http-client/streamed-call.ts';
 import { HungNodeWatch } from './hung-node-watch.ts';
-import { type ChannelResponse, JsonCall } from './json-call.ts';
+import { type ChannelRequest, type ChannelResponse, JsonCall } from './json-call.ts';
 import { failureOf, NodeFailure } from './node-failure.ts';
 import { NodeHealth } from './node-health.ts';
 import { RequestCombiner, works } from './request-combiner.ts';
@@ -29,21 +29,7 @@ const quietCallMs = 250;
 /** The same for streams, which send no data most of the time. */
 const quietStreamMs = 1_000;
 
-export interface ChannelRequest {
-  readonly method: 'GET' | 'POST';
-  readonly path: string;
-  readonly body?: string | undefined;
-  readonly headers: Readonly<Record<string, string>>;
-  /** Milliseconds until the complete response must have arrived. */
-  readonly timeoutMs: number;
-  /** See `Call`. */
-  readonly workGroup?: string | undefined;
-  /** See `Call`. */
-  readonly isLongPoll?: boolean | undefined;
-  readonly signal?: AbortSignal | undefined;
-}
-
-export type { ChannelResponse };
+export type { ChannelRequest, ChannelResponse };
 
 /** The connections to one node, with its state and health. */
 export class NodeChannel {

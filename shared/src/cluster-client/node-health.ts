@@ -1,9 +1,12 @@
+import { backoffMs } from '../backoff.ts';
+import { Breaker } from '../breaker.ts';
 import type { Clock } from '../clock.ts';
 
-/** Milliseconds for which a node gets no calls after a failure; doubled after each further consecutive failure. */
-const firstSkipMs = 100;
-/** Longest time without calls. A recovered node gets its first call after this time at the latest; a hung one causes one slow call per period. */
-const longestSkipMs = 5_000;
+/**
+ * Time for which a node gets no calls after a failure. A recovered node gets its first call after `maxMs` at the latest; a hung one causes one
+ * slow call per period.
+ */
+const skips = { firstMs: 100, maxMs: 5_000 };
 /** Weight of the newest latency in the moving average, which covers about the last ten calls. */
 const latencyWeight = 0.2;
 /** Half-life of the measured latency, so that a node that was slow once gets calls again. */
@@ -12,16 +15,17 @@ const latencyHalfLifeMs = 2_000;
 /** Health of one node: open calls, latency and failures. */
 export class NodeHealth {
   readonly #clock: Clock;
+  readonly #breaker: Breaker;
   #inFlight = 0;
-  #failuresInARow = 0;
   #failingSinceMs = 0;
-  #skipUntilMs = 0;
   #connected = false;
   #latencyMs = 0;
   #measuredAtMs = 0;
 
   constructor(clock: Clock) {
     this.#clock = clock;
+    const resetMs = (failedTrials: number): number => backoffMs(skips, failedTrials);
+    this.#breaker = new Breaker({ threshold: { failuresInARow: 1 }, resetMs, clock });
   }
 
   begin(): void {
@@ -34,7 +38,9 @@ export class NodeHealth {
 
   /** Records a valid response, even if it was an error. `latencyMs` is omitted if the duration says little about the node. */
   succeeded(latencyMs?: number): void {
-    this.#failuresInARow = 0;
+    // A node with an open breaker still gets calls if no other is left.
+    if (this.#breaker.state === 'open') this.#breaker.close();
+    else this.#breaker.record('succeeded');
     if (latencyMs === undefined) return;
     // The first call includes the time to connect. If it counted, the node would get few calls that could correct the latency.
     if (!this.#connected) {
@@ -48,23 +54,19 @@ export class NodeHealth {
 
   /** Records that a call failed because of the node. Calls that fail during the pause were already in progress, and count as the same failure. */
   failed(): void {
-    const nowMs = this.#clock.monotonicMs();
-    if (nowMs < this.#skipUntilMs && this.#failuresInARow > 0) return;
-    if (this.#failuresInARow === 0) this.#failingSinceMs = nowMs;
-    this.#failuresInARow++;
-    const skipMs = Math.min(firstSkipMs * 2 ** (this.#failuresInARow - 1), longestSkipMs);
-    this.#skipUntilMs = nowMs + skipMs;
+    if (this.#breaker.state === 'closed') this.#failingSinceMs = this.#clock.monotonicMs();
+    this.#breaker.record('failed');
   }
 
   /** Milliseconds since the first of the current consecutive failures; 0 if the last call succeeded. */
   get failingForMs(): number {
-    return this.#failuresInARow === 0 ? 0 : this.#clock.monotonicMs() - this.#failingSinceMs;
+    return this.#breaker.state === 'closed' ? 0 : this.#clock.monotonicMs() - this.#failingSinceMs;
   }
 
   /** Whether the node should get calls although others are available. After a pause, it gets one call at a time until one succeeds. */
   get usable(): boolean {
-    if (this.#failuresInARow === 0) return true;
-    return this.#clock.monotonicMs() >= this.#skipUntilMs && this.#inFlight === 0;
+    const { state } = this.#breaker;
+    return state === 'closed' || (state === 'half-open' && this.#inFlight === 0);
   }
 
   /** Estimated time for one more call; lower is better. */
