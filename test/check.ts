@@ -2,6 +2,5 @@
 import { runTestFiles } from './runner/run-files.ts';
 import { runStaticChecks } from './runner/static-checks.ts';
 
-const checks = runStaticChecks();
-const rules = await runTestFiles([[['test/tidy.test.ts']]], 60_000);
-process.exitCode = checks.every(({ passed }) => passed) && rules.failed === 0 ? 0 : 1;
+const tallies = await Promise.all([runStaticChecks(), runTestFiles([[['test/tidy.test.ts']]], 60_000)]);
+process.exitCode = tallies.some(({ failures }) => failures.length > 0) ? 1 : 0;

@@ -5,6 +5,8 @@
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { checkoutProgram } from '../package/checkout-programs.ts';
+import { printMostExpensive } from './runner/file-report.ts';
 import { runTestFiles } from './runner/run-files.ts';
 import { runStaticChecks } from './runner/static-checks.ts';
 import { findTestFiles, root } from './runner/test-files.ts';
@@ -21,23 +23,26 @@ process.env['NODE_COMPILE_CACHE'] ??= join(root, 'node_modules/.cache/compile');
 const { values, positionals: filters } = parseArgs({ options: { long: { type: 'boolean' } }, allowPositionals: true });
 const suite = values.long ? 'long' : 'short';
 const { unit, endToEnd } = findTestFiles(suite, filters);
-const checks = suite === 'short' && filters.length === 0 ? runStaticChecks() : [];
-// Clusters wait more than they compute, so two of them and two other files keep two cores busy, and in the end four clusters. More would starve
-// each other.
+const found = unit.length + endToEnd.length;
+// Builds the bundles, which otherwise each of the first clusters would do.
+if (endToEnd.length > 0) checkoutProgram('cli/src/main');
+
+// Tests wait more than they compute, so it takes several workers to keep two cores busy. More than four clusters would starve each other.
 const workers = [
   [endToEnd, unit],
   [endToEnd, unit],
+  [endToEnd, unit],
   [unit, endToEnd],
-  [unit, endToEnd],
-  ...Array.from({ length: Math.max(0, availableParallelism() - 2) }, () => [unit]),
+  ...Array.from({ length: availableParallelism() }, () => [unit]),
 ];
-const found = unit.length + endToEnd.length;
-const tests = await runTestFiles(workers, timeoutMs);
-const passed = tests.passed + checks.filter((check) => check.passed).length;
-const failed = tests.failed + checks.filter((check) => !check.passed).length;
+const checks = suite === 'short' && filters.length === 0 ? [runStaticChecks()] : [];
+const tallies = await Promise.all([runTestFiles(workers, timeoutMs), ...checks]);
+const passed = tallies.reduce((sum, tally) => sum + tally.passed, 0);
+const failures = tallies.flatMap((tally) => tally.failures);
 
+printMostExpensive(tallies[0].reports);
 if (found === 0) console.log(`No test file has ${filters.join(' or ')} in its path.`);
 // Said again at the end, where it can be found among hundreds of lines, also in a log that was cut.
-for (const failure of tests.failures) console.log(failure);
-console.log(`${passed} passed, ${failed} failed`);
-process.exitCode = failed > 0 || passed === 0 ? 1 : 0;
+for (const failure of failures) console.log(failure);
+console.log(`${passed} passed, ${failures.length} failed`);
+process.exitCode = failures.length > 0 || passed === 0 ? 1 : 0;

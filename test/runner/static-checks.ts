@@ -1,5 +1,7 @@
-import { spawnSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { join } from 'node:path';
+import type { Tally } from './run-files.ts';
 import { root } from './test-files.ts';
 
 /** What the compiler found out last time: with it, only what has changed since is looked at again. */
@@ -23,16 +25,15 @@ const checks = [
   { name: 'lint and formatting', command: ['biome', 'check', '--error-on-warnings', '.'] },
 ] as const;
 
-export interface CheckResult {
-  readonly name: string;
-  readonly passed: boolean;
-}
-
 /** Runs the compiler and the linter over everything; what they find goes to the terminal. */
-export function runStaticChecks(): CheckResult[] {
-  return checks.map(({ name, command: [program, ...args] }) => {
-    const { status } = spawnSync(join(root, 'node_modules/.bin', program), args, { cwd: root, stdio: 'inherit' });
-    console.log(`${status === 0 ? '✔' : '✖'} ${name}`);
-    return { name, passed: status === 0 };
-  });
+export async function runStaticChecks(): Promise<Tally> {
+  const failures: string[] = [];
+  for (const { name, command } of checks) {
+    const [program, ...args] = command;
+    const child = spawn(join(root, 'node_modules/.bin', program), args, { cwd: root, stdio: 'inherit' });
+    const [code] = await once(child, 'exit');
+    console.log(`${code === 0 ? '✔' : '✖'} ${name}`);
+    if (code !== 0) failures.push(`✖ ${name}`);
+  }
+  return { passed: checks.length - failures.length, failures };
 }

@@ -9,8 +9,8 @@ export interface TestFiles {
   readonly endToEnd: string[];
 }
 
-/** They take minutes and mostly wait. Started last, they would leave a core idle. */
-const longest = ['package/', 'several-machines/', 'recovery/', 'isolation/'].map((folder) => join('test/e2e', folder));
+/** The folders of test/e2e whose files take longest. Started last, they would leave a core idle. */
+const longest = ['previous-release', 'several-machines', 'package', 'console', 'examples', 'operators', 'catch-up'];
 
 /** `long`: the files named `*.long.test.ts`. `short`: all other `*.test.ts` files. */
 export type Suite = 'short' | 'long';
@@ -22,7 +22,7 @@ export function findTestFiles(suite: Suite, filters: readonly string[]): TestFil
     .filter((file) => filters.length === 0 || filters.some((filter) => file.includes(filter)))
     .sort();
   const isEndToEnd = (file: string): boolean => file.startsWith(join('test', 'e2e'));
-  const isLong = (file: string): boolean => longest.some((folder) => file.startsWith(folder));
+  const isLong = (file: string): boolean => longest.some((folder) => file.startsWith(join('test/e2e', folder, '/')));
   return {
     unit: files.filter((file) => !isEndToEnd(file)),
     endToEnd: [...files.filter(isLong), ...files.filter((file) => isEndToEnd(file) && !isLong(file))],

@@ -1,0 +1,75 @@
+import { type ChildProcess, fork } from 'node:child_process';
+import { join } from 'node:path';
+import { FileReport } from './file-report.ts';
+import { root } from './test-files.ts';
+import type { TestProcessMessage } from './test-process-main.ts';
+
+/** A process in an endless loop never runs its handler of SIGTERM, and is killed after this many milliseconds. */
+const stopMs = 10_000;
+
+/**
+ * Runs test files one after another in a child process, so that they load and optimize the modules that they share only once. A file
+ * that fails, crashes or hangs may leave anything behind, so the next one gets a new process.
+ */
+export class TestProcess implements Disposable {
+  #child: ChildProcess | undefined;
+  #report: FileReport | undefined;
+  #endFile = (): void => {};
+
+  async run(file: string, timeoutMs: number): Promise<FileReport> {
+    const report = new FileReport(file);
+    this.#report = report;
+    const hang = `did not end within ${timeoutMs / 1_000} s: a test hangs, or something is left open`;
+    using _timer = setTimeout(() => this.#failFile(hang), timeoutMs);
+    await new Promise<void>((resolve) => {
+      this.#endFile = resolve;
+      this.#child ??= this.#start();
+      this.#child.send(file);
+    });
+    if (report.failures.length > 0) this[Symbol.dispose]();
+    return report;
+  }
+
+  /** With SIGTERM, on which tests stop the processes that they have started. */
+  [Symbol.dispose](): void {
+    const child = this.#child;
+    if (child === undefined) return;
+    this.#child = undefined;
+    child.removeAllListeners().kill('SIGTERM');
+    setTimeout(() => child.kill('SIGKILL'), stopMs).unref();
+    child.stdout?.destroy();
+    child.stderr?.destroy();
+  }
+
+  #start(): ChildProcess {
+    const child = fork(join(import.meta.dirname, './test-process-main.ts'), {
+      cwd: root,
+      stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
+    });
+    for (const stream of [child.stdout, child.stderr]) {
+      stream?.setEncoding('utf8').on('data', (text: string) => this.#report?.addOutput(text));
+    }
+    child.on('message', (message: TestProcessMessage) => this.#receive(message));
+    child.on('error', (error) => this.#failFile(`its process failed: ${error.message}`));
+    child.on('exit', (code, signal) => this.#failFile(`its process ended with ${code ?? signal}`));
+    return child;
+  }
+
+  #receive(message: TestProcessMessage): void {
+    const report = this.#report;
+    if (report === undefined) return;
+    if (message.type === 'passed') report.passed++;
+    else if (message.type === 'failed') report.addFailure(message.failure);
+    else if (message.type === 'output') report.addOutput(message.text);
+    else {
+      report.processorSeconds = message.processorSeconds;
+      if (message.success || report.failures.length > 0) this.#endFile();
+      else this.#failFile('failed outside its tests; see its output');
+    }
+  }
+
+  #failFile(reason: string): void {
+    this.#report?.addFailure({ reason });
+    this.#endFile();
+  }
+}
