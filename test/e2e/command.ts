@@ -23,14 +23,18 @@ process.on('exit', () => {
 for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) process.once(signal, () => process.exit(1));
 
 /**
- * Starts `grapevine` with `args`. Its environment is this process's plus `environment`, without Grapevine's settings and the variable
- * with which the test runner marks its children.
+ * Starts the `grapevine` of `checkout` with `args`. Its environment is this process's plus `environment`, without Grapevine's settings
+ * and the variable with which the test runner marks its children.
  */
-export function spawnGrapevine(args: readonly string[], environment: Readonly<Record<string, string>> = {}) {
+export function spawnGrapevine(
+  args: readonly string[],
+  environment: Readonly<Record<string, string>> = {},
+  checkout = root,
+) {
   const inherited = Object.entries(process.env).filter(
     ([name]) => !name.startsWith('GRAPEVINE_') && name !== 'NODE_TEST_CONTEXT',
   );
-  const child = spawn(process.execPath, [join(root, 'bin/grapevine.js'), ...args], {
+  const child = spawn(process.execPath, [join(checkout, 'bin/grapevine.js'), ...args], {
     env: { ...Object.fromEntries(inherited), ...environment },
     stdio: ['ignore', 'pipe', 'pipe'],
     // A separate process group, as in a shell: a signal to the group must not reach the test.

@@ -22,7 +22,6 @@ import { NodeApi, untilRootsEqual } from '../node-api.ts';
 import { freshEnvironment } from '../readme/npm-start.ts';
 import { Shell } from '../readme/shell.ts';
 import { snippetsOf } from '../readme/snippets.ts';
-import { useReleasedOptions } from './earlier-release.ts';
 import { createMachines } from './machines.ts';
 import { SteadyClient } from './steady-client.ts';
 
@@ -92,24 +91,17 @@ async function runGuide(): Promise<void> {
     UNIT: join(root, 'deploy/systemd/grapevine@.service'),
   });
   await shell.run(`source "$PROGRAMS"; grapevine() { ${root}/bin/grapevine.js "$@"; }`);
-  const earlier = values['upgrade-from'];
-  await install(shell, desk, earlier === undefined ? currentPackage() : releasedPackage(resolve(earlier)));
+  const earlier = values['upgrade-from'] === undefined ? undefined : resolve(values['upgrade-from']);
+  await install(shell, desk, packageOf(earlier ?? root));
   const page = await readFile(join(root, 'docs/several-machines.md'), 'utf8');
-  // The first release has no BFF for services.
-  const sections = sectionsOf(earlier === undefined ? page : page.replaceAll('{web,mobile,service}', '{web,mobile}'));
+  const sections = sectionsOf(page);
   const clients: SteadyClient[] = [];
   const run = async (title: string, commands = sections.get(title) ?? ''): Promise<void> => {
     await shell.run(events[title] ?? '');
     const startedMs = performance.now();
     if (unnoticed.has(title)) {
       const client = await withClient(desk, `${title}-${clients.length}`, () => shell.run(commands));
-      // Processes of the first release return a few such errors while others are stopped.
-      const isExpected = (error: string): boolean =>
-        earlier !== undefined && clients.length === 0 && /: 50[23] /.test(error);
-      assert.deepEqual(
-        client.errors.filter((error) => !isExpected(error)),
-        [],
-      );
+      assert.deepEqual(client.errors, []);
       clients.push(client);
     } else await shell.run(commands);
     console.log(`${title}: ${((performance.now() - startedMs) / 1_000).toFixed(1)} s`);
@@ -120,10 +112,9 @@ async function runGuide(): Promise<void> {
     await checkNodes(desk, ['a', 'b', 'i'], clients);
   } else {
     await run('Write the configuration');
-    for (const name of names.slice(0, 7)) await useReleasedOptions(join(desk, 'deployment', name, 'grapevine.yaml'));
     await run('Copy it and start');
-    for (const content of [currentPackage(), releasedPackage(resolve(earlier))]) {
-      await writeFile(join(desk, packageName), content);
+    for (const checkout of [root, earlier]) {
+      await writeFile(join(desk, packageName), packageOf(checkout));
       await run('Upgrade', sections.get('Upgrade')?.replaceAll('{a,b,i}', '{a,b,c}'));
     }
     await checkNodes(desk, ['a', 'b', 'c'], clients);
@@ -133,14 +124,9 @@ async function runGuide(): Promise<void> {
   await shell.end();
 }
 
-/** Instead of a package, a script that starts this checkout. */
-function currentPackage(): string {
-  return `#!/bin/sh\nexec ${root}/bin/grapevine.js "$@"\n`;
-}
-
-/** The same for a release whose services expect a file as `--config`. */
-function releasedPackage(checkout: string): string {
-  return `#!/bin/sh\ncd "$3" && exec ${checkout}/bin/grapevine.js "$1" --config grapevine.yaml\n`;
+/** Instead of a package, a script that starts a checkout. */
+function packageOf(checkout: string): string {
+  return `#!/bin/sh\nexec ${checkout}/bin/grapevine.js "$@"\n`;
 }
 
 async function install(shell: Shell, desk: string, content: string): Promise<void> {

@@ -1,0 +1,118 @@
+/**
+ * A rolling upgrade from the previous release, and the way back in the same order, so that every layer runs before both versions of the layer
+ * below. One application publishes and subscribes all the time. Each step continues with the cluster of the step before.
+ */
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { after, before, test } from 'node:test';
+import { setInterval as ticks } from 'node:timers/promises';
+import { connect, type Grapevine } from '@grapevine/client/connect.ts';
+import { scopes } from '@grapevine/shared/identity/scopes.ts';
+import { releasedCheckout } from '../../fixtures/released-checkout.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { until } from '../../fixtures/until.ts';
+import { root } from '../../runner/test-files.ts';
+import { grapevine } from '../command.ts';
+import { untilRootsEqual } from '../node-api.ts';
+import {
+  publishAndRead,
+  replicateAndErase,
+  type Target,
+  untilBffsRespond,
+  useGrpc,
+  useLibrary,
+  workOnQueue,
+} from './features.ts';
+import { MixedCluster } from './mixed-cluster.ts';
+
+const released = releasedCheckout();
+const nodes = ['node-1', 'node-2', 'node-3'];
+const bffs = ['bff-web', 'bff-mobile', 'bff-service'];
+const steps = [
+  ['one new node beside two old ones', root, ['node-1']],
+  ['old BFFs on new nodes', root, ['node-2', 'node-3']],
+  ['an old gateway before new BFFs', root, bffs],
+  ['only new processes', root, ['gateway']],
+  ['two old nodes beside a new one, on data that new nodes wrote', released, ['node-1', 'node-2']],
+  ['new BFFs on old nodes', released, ['node-3']],
+  ['a new gateway before old BFFs', released, bffs],
+] as const;
+
+const resources = new AsyncDisposableStack();
+after(() => resources.disposeAsync());
+let cluster: MixedCluster;
+let target: Target;
+let libraries: { readonly old: Grapevine; readonly new: Grapevine };
+let application: Awaited<ReturnType<typeof startApplication>>;
+
+before(async () => {
+  const { path: dataDir } = resources.use(await temporaryFolder());
+  cluster = resources.use(await MixedCluster.create(dataDir));
+  for (const layer of [nodes, bffs, ['gateway']]) await Promise.all(layer.map((name) => cluster.run(name, released)));
+  const { stdout } = await grapevine(
+    'token',
+    '--subject',
+    'operator',
+    '--scope',
+    scopes.join(' '),
+    '--data-dir',
+    dataDir,
+  );
+  target = { gateway: cluster.gateway, token: stdout.trim(), nodes: cluster.nodes };
+  const options = { url: target.gateway, token: target.token };
+  const releasedLibrary = await import(join(released, 'client/src/connect.ts'));
+  libraries = { old: releasedLibrary.connect(options), new: connect(options) };
+  for (const library of Object.values(libraries)) resources.defer(() => library.close());
+  application = await startApplication(releasedLibrary.connect(options));
+  resources.defer(application.close);
+});
+
+/** Publishes five messages a second, and records which were acknowledged and which it received. */
+async function startApplication(library: Grapevine) {
+  const [acknowledged, received, errors] = [[], [], []] as [string[], string[], unknown[]];
+  const subscription = library.subscribe('steady');
+  await subscription.ready;
+  let isOver = false;
+  const publish = async () => {
+    for await (const _ of ticks(200)) {
+      if (isOver) return;
+      acknowledged.push((await library.publish('steady', acknowledged.length, { key: 'counter' })).id);
+    }
+  };
+  const receive = async () => {
+    for await (const { id } of subscription) received.push(id);
+  };
+  const [publishing] = [publish(), receive()].map((work) => work.catch((error) => errors.push(error)));
+  const stopPublishing = () => {
+    isOver = true;
+    return publishing;
+  };
+  return { acknowledged, received, errors, stopPublishing, close: () => library.close() };
+}
+
+for (const [index, [name, checkout, processes]] of steps.entries()) {
+  test(name, async (t) => {
+    for (const process of processes) await cluster.run(process, checkout);
+    await untilBffsRespond(target);
+    await t.test(`${name}: REST and GraphQL`, () => publishAndRead(target, `step-${index}/http`));
+    await t.test(`${name}: gRPC`, () => useGrpc(target, `step-${index}/grpc`));
+    await t.test(`${name}: replication and erasure`, () => replicateAndErase(target, `step-${index}/nodes`));
+    for (const [age, library] of Object.entries(libraries)) {
+      await t.test(`${name}: the ${age} library`, () => useLibrary(library, `step-${index}/${age}`));
+      await t.test(`${name}: a queue of the ${age} library`, () => workOnQueue(library, `step-${index}/${age}-jobs`));
+    }
+  });
+}
+
+test('the application received each of its messages once, all roots are equal, and no process logged an error', async () => {
+  const { acknowledged, received, errors } = application;
+  await application.stopPublishing();
+  assert.deepEqual(errors, []);
+  await until('the subscriber has all messages', () => received.length >= acknowledged.length);
+  assert.deepEqual(received.toSorted(), acknowledged.toSorted());
+  await untilRootsEqual(cluster.nodes);
+  for (const node of cluster.nodes) {
+    assert.deepEqual((await node.topic('steady')).map(({ id }) => id).toSorted(), acknowledged.toSorted(), node.name);
+  }
+  assert.deepEqual(cluster.errors, []);
+});
