@@ -1,10 +1,11 @@
-import { encodeToken, GrowingToken } from '@grapevine/shared/contracts/consistency-token.ts';
-import type { Draft, PublishRequest, PublishResult } from '@grapevine/shared/contracts/node-api.ts';
+import { encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
+import type { Draft } from '@grapevine/shared/contracts/message.ts';
+import type { PublishRequest, PublishResult } from '@grapevine/shared/contracts/publish.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { requirePublishable } from '@grapevine/shared/log/entry.ts';
+import { requireAuthor } from '@grapevine/shared/log/entry.ts';
 import { hlcFromHex, hlcToHex } from '@grapevine/shared/log/hlc.ts';
 import type { PublishOrder, ReplicaEffect, ReplicaEvent } from './core/events.ts';
-import type { EntryDraft, Placement } from './core/writer.ts';
+import type { EntryDraft } from './core/writer.ts';
 import type { PublishOutcome } from './node-service.ts';
 import type { Views } from './views/views.ts';
 
@@ -13,9 +14,30 @@ type Outcome = Extract<ReplicaEffect, { type: 'settled' | 'rejected' }>;
 /** The result of a publish of new messages. */
 type SettledOutcome = Omit<Extract<Outcome, { type: 'settled' }>, 'type' | 'ticket'>;
 
-/** What a message of the request leads to: a new message, or a known one with the same idempotency key. */
-type Reference = { readonly fresh: number } | { readonly known: KnownMessage | Promise<KnownMessage> };
 type KnownMessage = Pick<PublishResult, 'id' | 'origin' | 'seq' | 'hlc'>;
+
+/** A message that is being written: one of the drafts of a publish. */
+interface PendingMessage {
+  readonly written: Promise<SettledOutcome>;
+  readonly index: number;
+}
+
+/** Messages that were published before, and how many nodes have them. */
+type Repeated = SettledOutcome & { readonly messages: readonly KnownMessage[] };
+
+/** What publishing the messages of a request takes. */
+interface Plan {
+  /** The messages to write. */
+  readonly drafts: EntryDraft[];
+  /** The indexes in `drafts` by claim; see `claimOf`. */
+  readonly claims: Map<string, number>;
+  /** Messages of earlier requests whose idempotency keys this one repeats. */
+  readonly earlier: (KnownMessage | PendingMessage)[];
+  /** For each message of the request, the one that its result describes. */
+  readonly sources: { readonly list: 'drafts' | 'earlier'; readonly index: number; readonly duplicate: boolean }[];
+}
+
+type Keyed = Pick<Draft, 'idempotencyKey'>;
 type Result = PublishResult & { readonly idMayChange: boolean };
 export type WriteConcern = Pick<PublishRequest, 'acks' | 'timeoutMs'>;
 
@@ -48,9 +70,8 @@ const ownerHoldersMs = 1_000;
 export class Publisher {
   readonly #parts: PublisherParts;
   readonly #open = new Map<number, { resolve(settled: SettledOutcome): void; reject(error: Error): void }>();
-  /** Idempotency keys of messages that are not in the views yet. Limited by the replica's queue. */
-  readonly #inFlight = new Map<string, Promise<KnownMessage>>();
-  readonly #ownToken = new GrowingToken(new Map());
+  /** Messages with idempotency keys that are not in the views yet, by claim. Limited by the replica's queue. */
+  readonly #pending = new Map<string, PendingMessage>();
   #queue: PublishOrder[] = [];
   #nextTicket = 1;
   #drained: (() => void) | undefined;
@@ -59,25 +80,18 @@ export class Publisher {
     this.#parts = parts;
   }
 
-  /** Throws immediately if a message is invalid. */
+  /** Publishes the messages whose idempotency keys are new, all or none. `request` has passed `publishRequestSchema`. */
   publish(author: string, request: PublishRequest): Promise<PublishOutcome> {
-    const { messages } = request;
-    if (messages.some(({ idempotencyKey }) => idempotencyKey !== undefined)) return this.#publishOnce(author, request);
-    return this.#write(
-      messages.map((message, index) => this.#draftAt(index, author, message)),
-      request,
-    );
+    return this.#write(author, request.messages, request, (message, index) => this.#draftOf(author, message, index));
   }
 
   /** Writes a record of the nodes, which is not a message, and waits for other nodes like `publish`. */
   writeRecord(record: EntryDraft, concern: WriteConcern): Promise<PublishOutcome> {
-    return this.#write([record], concern);
+    return this.#write(record.author, [record], concern, () => record);
   }
 
   /** Appends entries to this node's own log, all or none, in the order of the calls. Resolves with the size that includes them. */
   async append(drafts: readonly EntryDraft[]): Promise<number> {
-    // The replica would report them only with its next commit.
-    if (drafts.length === 0) return 0;
     const { placements } = await this.#submit(drafts, { acks: 1, timeoutMs: 0, isRecord: true });
     return (placements.at(-1)?.seq ?? -1) + 1;
   }
@@ -99,85 +113,82 @@ export class Publisher {
     });
   }
 
-  /** Writes drafts without idempotency keys. */
-  async #write(drafts: readonly EntryDraft[], concern: WriteConcern): Promise<PublishOutcome> {
-    const { origin } = this.#parts;
-    const { placements, heldBy, acknowledged } = await this.#withTimeout(concern, this.#submit(drafts, concern));
-    const results = placements.map(
-      ({ id, seq, hlc }): Result => ({ id, seq, hlc, origin, duplicate: false, heldBy, idMayChange: false }),
-    );
-    this.#ownToken.advance(origin, (placements.at(-1)?.seq ?? 0) + 1);
-    return { results, token: this.#ownToken.toString(), acknowledged };
-  }
-
-  /** Publishes those of the messages whose idempotency keys are new. */
-  async #publishOnce(author: string, request: PublishRequest): Promise<PublishOutcome> {
-    const fresh: EntryDraft[] = [];
-    const claims = new Map<string, number>();
-    const references = request.messages.map((message, index): Reference => {
-      const { idempotencyKey } = message;
-      const key = idempotencyKey === undefined ? undefined : `${author}\0${idempotencyKey}`;
-      const known = key === undefined ? undefined : this.#lookUp(author, key, idempotencyKey, claims);
-      if (known !== undefined) return known;
-      if (key !== undefined) claims.set(key, fresh.length);
-      fresh.push(this.#draftAt(index, author, message));
-      return { fresh: fresh.length - 1 };
+  async #write<Message extends Keyed>(
+    author: string,
+    messages: readonly Message[],
+    concern: WriteConcern,
+    draftOf: (message: Message, index: number) => EntryDraft,
+  ): Promise<PublishOutcome> {
+    // An entry that cannot be encoded must fail here, not in the replica.
+    requireAuthor(author);
+    const { drafts, claims, earlier, sources } = this.#plan(author, messages, draftOf);
+    const written = this.#submit(drafts, concern);
+    this.#claim(claims, written);
+    const both = Promise.all([written, this.#awaitEarlier(earlier, concern)]);
+    const [settled, repeated] = await this.#withTimeout(concern, both);
+    const results = sources.map(({ list, index, duplicate }, i): Result => {
+      const { heldBy, keysSettled } = list === 'drafts' ? settled : repeated;
+      const { id, origin, seq, hlc } = list === 'drafts' ? this.#placed(settled, index) : at(repeated.messages, index);
+      const idMayChange = messages[i]?.idempotencyKey !== undefined && !keysSettled;
+      return { id, origin, seq, hlc, duplicate, heldBy, idMayChange };
     });
-    const written = fresh.length === 0 ? Promise.resolve(nothingNew) : this.#submit(fresh, request);
-    for (const [key, index] of claims) this.#claim(key, index, written);
-    const [settled, repeated] = await this.#withTimeout(
-      request,
-      Promise.all([written, this.#awaitRepeated(references, request)]),
-    );
-    const results = await this.#results(request.messages, references, settled, repeated);
     const acknowledged = settled.acknowledged && repeated.acknowledged;
     // Without a wait for other nodes, this node has not had time to receive another message with the same key.
-    return request.acks === 1
+    return concern.acks === 1
       ? outcomeOf(results, acknowledged)
-      : this.#withOwners(author, request, results, acknowledged);
+      : this.#withOwners(author, messages, concern, results, acknowledged);
   }
 
-  #lookUp(
+  /** Calls `draftOf` only for new messages: a retry has to succeed even if the rules for its topic have changed. */
+  #plan<Message extends Keyed>(
     author: string,
-    key: string,
-    idempotencyKey: string | undefined,
-    claims: ReadonlyMap<string, number>,
-  ): Reference | undefined {
-    const earlier = claims.get(key);
-    if (earlier !== undefined) return { fresh: earlier };
-    const inFlight = this.#inFlight.get(key);
-    if (inFlight !== undefined) return { known: inFlight };
-    const known = this.#stored(author, idempotencyKey);
-    return known === undefined ? undefined : { known };
+    messages: readonly Message[],
+    draftOf: (message: Message, index: number) => EntryDraft,
+  ): Plan {
+    const plan: Plan = { drafts: [], claims: new Map(), earlier: [], sources: [] };
+    const { drafts, claims, earlier, sources } = plan;
+    for (const [i, message] of messages.entries()) {
+      const { idempotencyKey } = message;
+      if (idempotencyKey !== undefined) {
+        const claim = claimOf(author, idempotencyKey);
+        const index = claims.get(claim);
+        if (index !== undefined) {
+          sources.push({ list: 'drafts', index, duplicate: true });
+          continue;
+        }
+        const owner = this.#pending.get(claim) ?? this.#stored(author, idempotencyKey);
+        if (owner !== undefined) {
+          sources.push({ list: 'earlier', index: earlier.length, duplicate: true });
+          earlier.push(owner);
+          continue;
+        }
+        claims.set(claim, drafts.length);
+      }
+      sources.push({ list: 'drafts', index: drafts.length, duplicate: false });
+      drafts.push(draftOf(message, i));
+    }
+    return plan;
   }
 
-  /** Adds the index of the message to its error, so that the sender can leave it out. */
-  #draftAt(index: number, author: string, message: Draft): EntryDraft {
+  /** Applies the rules of this node and of the topic. An error has the message's `index`, so that the sender can leave it out. */
+  #draftOf(author: string, message: Draft, index: number): EntryDraft {
     try {
-      return this.#draftOf(author, message);
+      const body = Buffer.from(message.body);
+      requireBodySize(body.length, this.#parts.maxBodyBytes);
+      this.#parts.requireMatch?.(message);
+      return { ...message, author, body };
     } catch (error) {
       if (!(error instanceof GrapevineError)) throw error;
       throw new GrapevineError(error.code, error.message, { extensions: { ...error.extensions, message: index } });
     }
   }
 
-  #draftOf(author: string, message: Draft): EntryDraft {
-    const body = Buffer.from(message.body);
-    requireBodySize(body.length, this.#parts.maxBodyBytes);
-    this.#parts.requireMatch?.(message);
-    const { topic, contentType, headers, key, idempotencyKey } = message;
-    let draft: EntryDraft = { topic, author, contentType, headers, body };
-    if (key !== undefined) draft = { ...draft, key };
-    if (idempotencyKey !== undefined) draft = { ...draft, idempotencyKey };
-    // An entry that cannot be encoded must fail here, not in the replica.
-    requirePublishable(draft);
-    return draft;
-  }
-
   #submit(
     drafts: readonly EntryDraft[],
     { acks, timeoutMs, isRecord = false }: WriteConcern & Pick<PublishOrder, 'isRecord'>,
   ): Promise<SettledOutcome> {
+    // The replica would report an empty publish only with its next commit.
+    if (drafts.length === 0) return Promise.resolve(nothingNew);
     const ticket = this.#nextTicket++;
     const settled = this.#settled(ticket);
     this.#enqueue({ ticket, drafts, acks, timeoutMs, isRecord });
@@ -185,15 +196,15 @@ export class Publisher {
   }
 
   /** Repeated messages wait for acknowledgements again, because the response must contain how many nodes have them. */
-  async #awaitRepeated(references: readonly Reference[], request: PublishRequest): Promise<SettledOutcome> {
-    const places = await Promise.all(
-      references.flatMap((reference) => ('known' in reference ? [reference.known] : [])),
+  async #awaitEarlier(earlier: Plan['earlier'], concern: WriteConcern): Promise<Repeated> {
+    if (earlier.length === 0) return nothingRepeated;
+    const messages = await Promise.all(
+      earlier.map(async (one) => ('written' in one ? this.#placed(await one.written, one.index) : one)),
     );
-    return this.#awaitHolders(places, request);
+    return { ...(await this.#awaitHolders(messages, concern)), messages };
   }
 
   #awaitHolders(places: readonly KnownMessage[], { acks, timeoutMs }: WriteConcern): Promise<SettledOutcome> {
-    if (places.length === 0) return Promise.resolve(nothingNew);
     const ticket = this.#nextTicket++;
     const settled = this.#settled(ticket);
     const hlc = places.map((place) => hlcFromHex(place.hlc)).reduce((newest, one) => (one > newest ? one : newest));
@@ -207,7 +218,8 @@ export class Publisher {
    */
   async #withOwners(
     author: string,
-    { messages, acks, timeoutMs }: PublishRequest,
+    messages: readonly Keyed[],
+    { acks, timeoutMs }: WriteConcern,
     results: readonly Result[],
     acknowledged: boolean,
   ): Promise<PublishOutcome> {
@@ -238,12 +250,13 @@ export class Publisher {
     return new Promise((resolve, reject) => this.#open.set(ticket, { resolve, reject }));
   }
 
-  /** Makes later publishes with the same key wait for this one. */
-  #claim(key: string, index: number, settled: Promise<SettledOutcome>): void {
-    const known = settled.then(({ placements }) => this.#messageAt(placements[index]));
-    this.#inFlight.set(key, known);
-    const release = (): boolean => this.#inFlight.delete(key);
-    known.then(release, release);
+  /** Makes later publishes with the same keys wait for this one. */
+  #claim(claims: Plan['claims'], written: Promise<SettledOutcome>): void {
+    for (const [claim, index] of claims) this.#pending.set(claim, { written, index });
+    const release = (): void => {
+      for (const claim of claims.keys()) this.#pending.delete(claim);
+    };
+    written.then(release, release);
   }
 
   /**
@@ -261,29 +274,6 @@ export class Publisher {
     this.#parts.step({ type: 'publish', orders: queue });
   }
 
-  async #results(
-    messages: readonly Draft[],
-    references: readonly Reference[],
-    settled: SettledOutcome,
-    repeated: SettledOutcome,
-  ): Promise<Result[]> {
-    const results: Result[] = [];
-    const seen = new Set<number>();
-    for (const [i, reference] of references.entries()) {
-      const { heldBy, keysSettled } = 'fresh' in reference ? settled : repeated;
-      const idMayChange = messages[i]?.idempotencyKey !== undefined && !keysSettled;
-      if ('fresh' in reference) {
-        const duplicate = seen.has(reference.fresh);
-        seen.add(reference.fresh);
-        const message = this.#messageAt(settled.placements[reference.fresh]);
-        results.push({ ...message, duplicate, heldBy, idMayChange });
-      } else {
-        results.push({ ...(await reference.known), duplicate: true, heldBy, idMayChange });
-      }
-    }
-    return results;
-  }
-
   /** Limits the wait for a disk that hangs. The messages may still be stored later. */
   #withTimeout<Result>({ acks, timeoutMs }: WriteConcern, outcome: Promise<Result>): Promise<Result> {
     const { promise, resolve, reject } = Promise.withResolvers<Result>();
@@ -296,13 +286,25 @@ export class Publisher {
     return promise;
   }
 
-  #messageAt(placement: Placement | undefined): KnownMessage {
-    if (placement === undefined) throw new RangeError('A settled publish has a placement for every draft.');
-    return { ...placement, origin: this.#parts.origin };
+  #placed({ placements }: SettledOutcome, index: number): KnownMessage {
+    const { id, seq, hlc } = at(placements, index);
+    return { id, origin: this.#parts.origin, seq, hlc };
   }
 }
 
 const nothingNew: SettledOutcome = { placements: [], heldBy: 1, acknowledged: true, keysSettled: true };
+const nothingRepeated: Repeated = { ...nothingNew, messages: [] };
+
+/** Idempotency keys belong to their authors. */
+function claimOf(author: string, idempotencyKey: string): string {
+  return `${author}\0${idempotencyKey}`;
+}
+
+function at<Item>(items: readonly Item[], index: number): Item {
+  const item = items[index];
+  if (item === undefined) throw new RangeError('A settled publish has a place for every message.');
+  return item;
+}
 
 function outcomeOf(results: readonly Result[], acknowledged: boolean): PublishOutcome {
   return { results, token: tokenOf(results), acknowledged };

@@ -1,5 +1,6 @@
+import { hashSchema, originSchema } from '@grapevine/shared/contracts/identifiers.ts';
 import { defaultContentType } from '@grapevine/shared/contracts/media-type.ts';
-import { hashSchema, type Message, originSchema } from '@grapevine/shared/contracts/node-api.ts';
+import type { EveryField, Message, PublicMessage } from '@grapevine/shared/contracts/message.ts';
 import { hlcHexMs } from '@grapevine/shared/log/hlc.ts';
 import { z } from 'zod';
 import { size } from './responses.ts';
@@ -18,7 +19,7 @@ export const messageSchema = z.object({
   headers: z.record(z.string(), z.string()).optional(),
   origin: originSchema,
   seq: size,
-});
+} satisfies EveryField<PublicMessage>);
 
 export function messageView(message: Message): z.output<typeof messageSchema> {
   const { id, topic, author, hlc, body, contentType, key, headers, origin, seq } = message;
@@ -33,7 +34,7 @@ export function messageView(message: Message): z.output<typeof messageSchema> {
     headers: Object.keys(headers).length === 0 ? undefined : headers,
     origin,
     seq,
-  };
+  } satisfies EveryField<PublicMessage>;
 }
 
 /** Returns the ETag of a message: its id, which is a hash of the content. */

@@ -1,6 +1,10 @@
-import { hashSchema, type Message } from '@grapevine/shared/contracts/node-api.ts';
+import { hashSchema } from '@grapevine/shared/contracts/identifiers.ts';
+import { limits } from '@grapevine/shared/contracts/limits.ts';
+import { defaultContentType } from '@grapevine/shared/contracts/media-type.ts';
+import type { Draft, EveryField, Message, PublicMessage } from '@grapevine/shared/contracts/message.ts';
 import { parseInput } from '@grapevine/shared/http/parse.ts';
 import { hlcHexMs } from '@grapevine/shared/log/hlc.ts';
+import { topicRule } from '@grapevine/shared/log/topic-syntax.ts';
 import { builder, type FieldRules } from './builder.ts';
 import { InclusionProofType } from './inclusion-proof.ts';
 import { NodeType } from './node.ts';
@@ -11,33 +15,51 @@ const proofRules: FieldRules = { cost: 10, standsWithTopics: false };
 export const MessageType = builder.objectRef<Message>('Message').implement({
   description: 'One message. Messages never change.',
   interfaces: [NodeType],
-  fields: (t) => ({
-    id: t.exposeID('id', { description: 'SHA-256 over the message’s canonical bytes (RFC 6962 leaf hash), in hex.' }),
-    topic: t.exposeString('topic'),
-    author: t.exposeString('author', { description: 'The principal that published it.' }),
-    contentType: t.exposeString('contentType'),
-    body: t.exposeString('body'),
-    headers: t.expose('headers', { type: 'JSON', nullable: true, description: 'An object of names and text values.' }),
-    key: t.exposeString('key', { nullable: true, description: 'Subject of the message, chosen by its author.' }),
-    origin: t.exposeID('origin', {
-      description:
-        'The log that contains the message. A node writes one log, and a new one after it has lost its disk or key.',
-    }),
-    seq: t.expose('seq', { type: 'BigInt', description: 'Sequence number in this log, from 0 without gaps.' }),
-    createdAt: t.field({
-      type: 'DateTime',
-      description: 'When its origin accepted it, by the cluster’s hybrid clock.',
-      resolve: ({ hlc }) => hlcHexMs(hlc),
-    }),
-    inclusionProof: t.field({
-      type: InclusionProofType,
-      nullable: true,
-      description: 'Proves, without trust in any server, that the message is in its origin’s signed log.',
-      extensions: { ...proofRules },
-      resolve: ({ id }, _args, { loaders }) => loaders.proofs.load(id),
-    }),
-  }),
+  fields: (t) =>
+    ({
+      id: t.exposeID('id', { description: 'SHA-256 over the message’s canonical bytes (RFC 6962 leaf hash), in hex.' }),
+      topic: t.exposeString('topic'),
+      author: t.exposeString('author', { description: 'The principal that published it.' }),
+      contentType: t.exposeString('contentType'),
+      body: t.exposeString('body'),
+      headers: t.expose('headers', {
+        type: 'JSON',
+        nullable: true,
+        description: 'An object of names and text values.',
+      }),
+      key: t.exposeString('key', { nullable: true, description: 'Subject of the message, chosen by its author.' }),
+      origin: t.exposeID('origin', {
+        description:
+          'The log that contains the message. A node writes one log, and a new one after it has lost its disk or key.',
+      }),
+      seq: t.expose('seq', { type: 'BigInt', description: 'Sequence number in this log, from 0 without gaps.' }),
+      createdAt: t.field({
+        type: 'DateTime',
+        description: 'When its origin accepted it, by the cluster’s hybrid clock.',
+        resolve: ({ hlc }) => hlcHexMs(hlc),
+      }),
+      inclusionProof: t.field({
+        type: InclusionProofType,
+        nullable: true,
+        description: 'Proves, without trust in any server, that the message is in its origin’s signed log.',
+        extensions: { ...proofRules },
+        resolve: ({ id }, _args, { loaders }) => loaders.proofs.load(id),
+      }),
+    }) satisfies EveryField<PublicMessage>,
 });
+
+/** The members of `PublishInput` that describe the message. */
+export const draftFields = (t: PothosSchemaTypes.InputFieldBuilder<typeof builder.$inferSchemaTypes, 'InputObject'>) =>
+  ({
+    topic: t.string({ required: true, description: topicRule }),
+    body: t.string({ required: true, description: `At most ${limits.messageBodyBytes} bytes of UTF-8.` }),
+    contentType: t.string({ description: `A media type. Default: ${defaultContentType}.` }),
+    key: t.string({ description: 'Subject of the message; at most 256 bytes of UTF-8.' }),
+    headers: t.field({ type: 'JSON', description: 'An object of lower-case names and text values; at most 32.' }),
+    idempotencyKey: t.string({
+      description: 'Makes retries safe: publishing again with the same key returns the first message, at any node.',
+    }),
+  }) satisfies EveryField<Draft>;
 
 const readRules: FieldRules = { scope: 'messages:read' };
 

@@ -2,15 +2,8 @@ import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
 import { ofOne } from '@grapevine/shared/cluster-client/of-one.ts';
 import { decodeToken, joinTokens } from '@grapevine/shared/contracts/consistency-token.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
-import { defaultContentType } from '@grapevine/shared/contracts/media-type.ts';
-import {
-  type Draft,
-  draftSchema,
-  fewDrafts,
-  type Message,
-  type PublishResult,
-  publishRequestSchema,
-} from '@grapevine/shared/contracts/node-api.ts';
+import { type Draft, draftSchema, type Message } from '@grapevine/shared/contracts/message.ts';
+import { fewDrafts, type PublishResult, publishRequestSchema } from '@grapevine/shared/contracts/publish.ts';
 import { requireTopicName } from '@grapevine/shared/contracts/topic-name.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { parseInput } from '@grapevine/shared/http/parse.ts';
@@ -21,18 +14,11 @@ import { z } from 'zod';
 import type { GraphContext } from '../graph-context.ts';
 import { createLoaders, type Loaders } from '../loaders.ts';
 import { builder, type FieldRules } from './builder.ts';
-import { MessageType } from './message.ts';
+import { draftFields, MessageType } from './message.ts';
 
 const PublishInputType = builder.inputType('PublishInput', {
   fields: (t) => ({
-    topic: t.string({ required: true, description: '1 to 200 characters of A-Z a-z 0-9 . _ : / -' }),
-    body: t.string({ required: true, description: `At most ${limits.messageBodyBytes} bytes of UTF-8.` }),
-    contentType: t.string({ description: `A media type. Default: ${defaultContentType}.` }),
-    key: t.string({ description: 'Subject of the message; at most 256 bytes of UTF-8.' }),
-    headers: t.field({ type: 'JSON', description: 'An object of lower-case names and text values; at most 32.' }),
-    idempotencyKey: t.string({
-      description: 'Makes retries safe: publishing again with the same key returns the first message, at any node.',
-    }),
+    ...draftFields(t),
     acks: t.int({
       description: 'Number of nodes that must have the message on disk before the response is sent. Default: 1.',
     }),
@@ -146,8 +132,8 @@ async function messageOf(
     throw new GrapevineError('NOT_YET', 'The first message with this idempotency key is not readable yet.');
   }
   const { id, origin, seq, hlc } = result;
-  const { topic, contentType, headers, body, key = null } = draft;
-  return { id, origin, seq, hlc, topic, author: identity.subject, contentType, headers, key, body };
+  const { idempotencyKey: _idempotencyKey, ...content } = draft;
+  return { ...content, key: draft.key ?? null, id, origin, seq, hlc, author: identity.subject };
 }
 
 /** Authors get their own earlier messages also with a credential that only allows writing. */

@@ -1,5 +1,5 @@
 import { toHex } from '@grapevine/shared/log/bytes.ts';
-import type { Entry } from '@grapevine/shared/log/entry.ts';
+import { type Entry, estimatedBytes } from '@grapevine/shared/log/entry.ts';
 import type { HeadSigner } from '@grapevine/shared/log/head.ts';
 import { type HybridClock, hlcToHex } from '@grapevine/shared/log/hlc.ts';
 import { hashAt } from '@grapevine/shared/merkle/tree-hash.ts';
@@ -48,17 +48,8 @@ export interface PlacedPublish extends Omit<Publish, 'drafts'> {
 
 /** Maximum size of a segment in bytes: about 50 datagrams, so that losing a few does not cost much. */
 const segmentBytes = 64 * 1024;
-/** Upper bound for everything in an entry except its body and texts. */
-const entryOverheadBytes = 64;
 /** The positions in a segment. Converting one takes longer than adding it to a clock value. */
 const ticks = Array.from({ length: maxSegmentRecords }, (_, i) => BigInt(i));
-
-/** Returns the size for which `draft` counts in queues and segments. It is slightly more than its encoding takes. */
-export function draftBytes(draft: EntryDraft): number {
-  let size = entryOverheadBytes + draft.body.length + draft.topic.length + 3 * draft.author.length;
-  for (const name in draft.headers) size += 4 + name.length + 3 * (draft.headers[name]?.length ?? 0);
-  return size + 3 * ((draft.key?.length ?? 0) + (draft.idempotencyKey?.length ?? 0) + draft.contentType.length);
-}
 
 /**
  * Turns queued publishes into segments of this node's own log. Publishes that wait while a commit is in progress share
@@ -85,7 +76,7 @@ export class Writer {
 
   /** Queues a publish. Returns false if the queue is full. An empty queue accepts a publish of any size. */
   offer(publish: Publish): boolean {
-    const size = publish.drafts.reduce((sum, draft) => sum + draftBytes(draft), 0);
+    const size = publish.drafts.reduce((sum, draft) => sum + estimatedBytes(draft), 0);
     if (this.#queueBytes > 0 && this.#queueBytes + size > this.#maxQueueBytes) return false;
     this.#queue.push({ publish, size });
     this.#queueBytes += size;
@@ -145,15 +136,8 @@ export class Writer {
     const { origin } = this.#signer;
     const firstSeq = this.#tips.size(origin);
     const firstHlc = this.#clock.tick(wallMs, drafts.length);
-    return drafts.map((draft, i) => entryOf(draft, origin, firstSeq + i, firstHlc + (ticks[i] ?? 0n)));
+    return drafts.map((draft, i) => ({ ...draft, origin, seq: firstSeq + i, hlc: firstHlc + (ticks[i] ?? 0n) }));
   }
-}
-
-function entryOf(draft: EntryDraft, origin: string, seq: number, hlc: bigint): Entry {
-  const { topic, author, contentType, headers, body, key, idempotencyKey } = draft;
-  if (key !== undefined || idempotencyKey !== undefined) return { ...draft, origin, seq, hlc };
-  // Code that reads entries is faster if these have the same members, in the same order, as decoded ones.
-  return { origin, seq, hlc, topic, author, contentType, headers, body };
 }
 
 /** Divides drafts into groups that make one segment each. */
@@ -163,7 +147,7 @@ function groupForSegments(publishes: readonly Publish[]): EntryDraft[][] {
   let bytes = 0;
   for (const { drafts } of publishes) {
     for (const draft of drafts) {
-      const size = draftBytes(draft);
+      const size = estimatedBytes(draft);
       if (group === undefined || bytes + size > segmentBytes || group.length === maxSegmentRecords) {
         group = [];
         groups.push(group);

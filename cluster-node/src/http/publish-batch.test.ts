@@ -48,36 +48,6 @@ test('each publish in a batch is accepted or rejected by itself, under the name 
   );
 });
 
-test('neighbouring publishes of one caller are stored as one, unless they have keys or wait differently', async (t) => {
-  await using node = await TestNode.start();
-  const publish = t.mock.method(node.service, 'publish');
-  const [ann, bob] = ['ann', 'bob'].map((subject) => publishOf(subject, []));
-  const of = (caller, bodies, more = {}, message = {}) => ({
-    ...caller,
-    request: { messages: bodies.map((body) => ({ topic: 'news', body, ...message })), ...more },
-  });
-  const responses = await publishAll(node, [
-    of(ann, ['a', 'b']),
-    of(ann, ['c']),
-    of(ann, []),
-    of(ann, ['d']),
-    of(bob, ['e']),
-    of(bob, ['f'], { timeoutMs: 1 }),
-    of(bob, ['g'], { timeoutMs: 1, acks: 2 }),
-    of(ann, ['h'], {}, { idempotencyKey: 'once' }),
-    of(ann, ['i']),
-    of(ann, ['j'], {}, { idempotencyKey: 'twice' }),
-  ]);
-  assert.deepEqual(
-    publish.mock.calls.map(({ arguments: [, { messages }] }) => messages.map(({ body }) => body).join('')),
-    ['abc', 'd', 'e', 'f', 'g', 'h', 'i', 'j'],
-  );
-  assert.deepEqual(
-    responses.slice(0, 4).map(({ body }) => body.results?.map(({ seq }) => seq) ?? body.code),
-    [[0, 1], [2], 'INVALID_ARGUMENT', [3]],
-  );
-});
-
 test('a message that the store rejects fails only its own publish, which learns its index', async (t) => {
   await using node = await TestNode.start();
   const store = node.service.publish.bind(node.service);

@@ -1,5 +1,4 @@
-import { type PublishRequest, publishRequestSchema } from '@grapevine/shared/contracts/node-api.ts';
-import { usualPublish } from '@grapevine/shared/contracts/usual-publish.ts';
+import { type PublishRequest, publishRequestSchema } from '@grapevine/shared/contracts/publish.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { parseInput } from '@grapevine/shared/http/parse.ts';
 import { type Identity, requireScope } from '@grapevine/shared/identity/identity.ts';
@@ -8,13 +7,18 @@ import { isInternalTopic } from '@grapevine/shared/log/internal-topics.ts';
 import { traced } from '@grapevine/shared/tracing/current-span.ts';
 import type { NodeService, PublishOutcome } from '../node-service.ts';
 
-/** Publishes the request in a parsed body for the caller with this identity, and returns the response. Throws like `allowedPublish`. */
+/**
+ * Publishes the request in a parsed body for the caller with this identity, and returns the response. Throws `FORBIDDEN` if the caller may not
+ * write to all of the topics, `INVALID_TOPIC` if only topic names are invalid, and `INVALID_ARGUMENT` for anything else that is invalid.
+ */
 export async function publishFor(
   identity: Identity,
   body: unknown,
   service: Pick<NodeService, 'publish'>,
 ): Promise<{ readonly status: 201 | 202; readonly body: Omit<PublishOutcome, 'acknowledged'> }> {
-  const request = allowedPublish(identity, body);
+  requireScope(identity, 'messages:write');
+  const request = decodePublish(body);
+  requireTopics(identity, request);
   // The span covers the time in the queue, the flush and the wait for other nodes.
   const { acknowledged, results, token } = await traced(
     'publish',
@@ -23,17 +27,6 @@ export async function publishFor(
     () => service.publish(identity.subject, request),
   );
   return { status: acknowledged ? 201 : 202, body: { results, token } };
-}
-
-/**
- * Decodes a parsed body. Throws `FORBIDDEN` if the caller may not write to all of the topics, `INVALID_TOPIC` if only topic names are invalid,
- * and `INVALID_ARGUMENT` for anything else that is invalid.
- */
-export function allowedPublish(identity: Identity, body: unknown): PublishRequest {
-  requireScope(identity, 'messages:write');
-  const request = usualPublish(body) ?? decodePublish(body);
-  requireTopics(identity, request);
-  return request;
 }
 
 function decodePublish(body: unknown): PublishRequest {

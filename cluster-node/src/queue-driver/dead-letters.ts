@@ -19,7 +19,7 @@ export function deadLetterDraft(
   { group, reason, attempts, runMs }: DeadLetter,
   { id, entry }: CompleteEntry,
 ): EntryDraft {
-  const { author, contentType, key, body, topic } = entry;
+  const { origin: _origin, seq: _seq, hlc: _hlc, idempotencyKey: _idempotencyKey, topic, ...copied } = entry;
   const ofJob = Object.entries(entry.headers).filter(([name]) => name === jobKeyHeader || name === jobAuthorHeader);
   const names = deadLetterHeaders;
   const about = {
@@ -35,12 +35,5 @@ export function deadLetterDraft(
     ([name]) => !Object.hasOwn(about, name) && !timeHeaders.includes(name),
   );
   const kept = own.slice(0, entryLimits.headers - Object.keys(about).length);
-  return {
-    topic: deadLetterTopic(group),
-    author,
-    contentType,
-    headers: { ...Object.fromEntries(kept), ...about },
-    ...(key === undefined ? {} : { key }),
-    body,
-  };
+  return { ...copied, topic: deadLetterTopic(group), headers: { ...Object.fromEntries(kept), ...about } };
 }

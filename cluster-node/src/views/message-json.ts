@@ -1,4 +1,4 @@
-import type { Message } from '@grapevine/shared/contracts/node-api.ts';
+import type { EveryField, Message } from '@grapevine/shared/contracts/message.ts';
 import { hlcToHex } from '@grapevine/shared/log/hlc.ts';
 import type { CompleteEntry } from './stored-entry.ts';
 
@@ -15,7 +15,7 @@ export function messageJson({ id, entry }: CompleteEntry): Message {
     headers: entry.headers,
     key: entry.key ?? null,
     body: textOf(entry.body),
-  };
+  } satisfies EveryField<Message>;
 }
 
 /** Buffer's decoder keeps a leading U+FEFF, which TextDecoder takes for a mark and drops. */

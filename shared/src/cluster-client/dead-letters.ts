@@ -1,5 +1,5 @@
 import { limits } from '../contracts/limits.ts';
-import type { DraftInput, Message } from '../contracts/node-api.ts';
+import type { DraftInput, Message } from '../contracts/message.ts';
 import type { GroupReport, Job, ListPart, SettleRequestInput } from '../contracts/queue-api.ts';
 import {
   deadLetterHeaders,
@@ -136,13 +136,13 @@ async function publishAll(
 }
 
 /** The original without what was added to it when it failed. */
-function draftOf(group: string, { id, author, body, contentType, key, headers }: Message): DraftInput {
+function draftOf(group: string, letter: Message): DraftInput {
+  const { id, origin: _origin, seq: _seq, hlc: _hlc, author, key, headers, ...content } = letter;
   const about: readonly string[] = Object.values(deadLetterHeaders);
   const own = Object.entries(headers).filter(([name]) => !about.includes(name));
   return {
+    ...content,
     topic: headers[deadLetterHeaders.topic] ?? group,
-    body,
-    contentType,
     // Other groups that read the topic have processed the original.
     headers: {
       ...Object.fromEntries(own),

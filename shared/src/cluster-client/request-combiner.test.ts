@@ -35,8 +35,6 @@ function nth(sent: readonly Sent[], i: number): Promise<Sent> {
   return until(`request ${i}`, () => sent[i]);
 }
 
-const accepted = (author: string): ChannelResponse => ({ status: 201, headers: {}, body: author });
-
 /** The response of a node that accepts all publishes of a batch except those of `rejected`. */
 function respondTo({ body }: ChannelRequest, rejected?: string): ChannelResponse {
   const { publishes } = publishBatchSchema.parse(JSON.parse(body ?? ''));
@@ -87,8 +85,7 @@ test('workers of several groups share a request, for at most 100 jobs', async ()
   );
 });
 
-test('the next request of a worker does not wait for the others', async (t) => {
-  t.mock.timers.enable({ apis: ['setTimeout'] });
+test('the next request of a worker does not wait for the others', async () => {
   const sent: string[] = [];
   const send = async ({ path }: ChannelRequest): Promise<ChannelResponse> => {
     sent.push(path);
@@ -101,14 +98,14 @@ test('the next request of a worker does not wait for the others', async (t) => {
   assert.deepEqual(sent, ['/v1/works', '/v1/queues/jobs/work']);
 });
 
-test('a single publish is sent unchanged', async () => {
+test('a single publish is a batch of one, which ends when its caller disconnects', async () => {
   const { queue, sent } = openQueue();
-  const publish = publishOf('ann');
-  const response = queue.request(publish);
+  const { signal } = new AbortController();
+  const response = queue.request(publishOf('ann', { signal }));
   const { request, respond } = await nth(sent, 0);
-  assert.equal(request, publish);
-  respond(accepted('ann'));
-  assert.deepEqual(await response, accepted('ann'));
+  assert.deepEqual([request.path, request.signal], ['/v1/publishes', signal]);
+  respond(respondTo(request));
+  assert.equal((await response).body, 'ann');
 });
 
 test('publishes that arrive while a request is in progress are sent together', async () => {
@@ -117,11 +114,11 @@ test('publishes that arrive while a request is in progress are sent together', a
   const first = await nth(sent, 0);
   const late = [queue.request(publishOf('bob')), queue.request(publishOf('cy'))];
   assert.equal(queue.isShared, true);
-  clock.advance(60);
-  assert.equal(queue.isShared, false, 'the node is slow');
-  first.respond(accepted('ann'));
+  first.respond(respondTo(first.request));
   const second = await nth(sent, 1);
   assert.equal(queue.isShared, true);
+  clock.advance(60);
+  assert.equal(queue.isShared, false, 'the node is slow');
   second.respond(respondTo(second.request));
   const responses = await Promise.all([early, ...late]);
   assert.deepEqual(
@@ -132,16 +129,15 @@ test('publishes that arrive while a request is in progress are sent together', a
   await until('nothing is in progress', () => !queue.isShared);
 });
 
-test('after a shared request, the next one waits until it is as large, but only briefly', async (t) => {
-  t.mock.timers.enable({ apis: ['setTimeout'] });
-  const { queue, sent } = openQueue();
+test('after a shared request, the next one waits until it is as large, but only briefly', async () => {
+  const { queue, sent, clock } = openQueue();
   const send = async (...authors: string[]): Promise<void> => {
     for (const author of authors) void queue.request(publishOf(author));
     await eventLoopRound();
   };
   const respond = async (): Promise<void> => {
     const last = sent.at(-1);
-    last?.respond(last.request.path === '/v1/publishes' ? respondTo(last.request) : accepted('ann'));
+    last?.respond(respondTo(last.request));
     await eventLoopRound();
   };
   await send('ann', 'bob');
@@ -153,7 +149,7 @@ test('after a shared request, the next one waits until it is as large, but only 
   await respond();
   await send('ann');
   assert.equal(sent.length, 2);
-  t.mock.timers.tick(5);
+  clock.advance(5);
   assert.equal(sent.length, 3);
   await respond();
   await send('ann');
@@ -162,35 +158,15 @@ test('after a shared request, the next one waits until it is as large, but only 
 });
 
 test('a node that does not respond delays later publishes only briefly', async () => {
-  const { queue, sent } = openQueue();
+  const { queue, sent, clock } = openQueue();
   const responses: Promise<ChannelResponse>[] = [];
   for (const i of [0, 1, 2, 3]) {
     responses.push(queue.request(publishOf('ann')));
+    clock.advance(5);
     await nth(sent, i);
   }
-  for (const { respond } of sent) respond(accepted('ann'));
+  for (const { request, respond } of sent) respond(respondTo(request));
   await Promise.all(responses);
-});
-
-test('a node of an earlier release gets each publish by itself', async () => {
-  const { queue, sent, clock } = openQueue();
-  const responses = [queue.request(publishOf('ann')), queue.request(publishOf('bob'))];
-  (await nth(sent, 0)).respond({ status: 404, headers: {}, body: {} });
-  (await nth(sent, 1)).respond(accepted('ann'));
-  (await nth(sent, 2)).respond(accepted('bob'));
-  assert.deepEqual(await Promise.all(responses), [accepted('ann'), accepted('bob')]);
-
-  const later = [queue.request(publishOf('cy')), queue.request(publishOf('dan'))];
-  assert.equal((await nth(sent, 3)).request.path, '/v1/messages');
-  for (const i of [3, 4]) (await nth(sent, i)).respond(accepted('any'));
-  await Promise.all(later);
-
-  clock.advance(60_000);
-  const upgraded = [queue.request(publishOf('eve')), queue.request(publishOf('fay'))];
-  const batch = await nth(sent, 5);
-  assert.equal(batch.request.path, '/v1/publishes');
-  batch.respond(respondTo(batch.request));
-  await Promise.all(upgraded);
 });
 
 test('a failed request fails all of its publishes, and an error of the whole request is the response to each', async () => {
@@ -206,12 +182,13 @@ test('a failed request fails all of its publishes, and an error of the whole req
 });
 
 test('a publish ends at its own timeout and when its caller disconnects', async () => {
-  const { queue, sent } = openQueue();
+  const { queue, sent, clock } = openQueue();
   const disconnected = new AbortController();
   const patient = queue.request(publishOf('ann'));
   const short = assert.rejects(queue.request(publishOf('bob', { timeoutMs: 1 })), { kind: 'timeout' });
   const aborted = assert.rejects(queue.request(publishOf('cy', { signal: disconnected.signal })), /gone/);
   const { request, respond } = await nth(sent, 0);
+  clock.advance(1);
   disconnected.abort(new Error('gone'));
   await Promise.all([short, aborted]);
   respond(respondTo(request));
@@ -219,7 +196,7 @@ test('a publish ends at its own timeout and when its caller disconnects', async 
 });
 
 test('a request has at most 1 MiB, which every node accepts', async () => {
-  const { queue, sent } = openQueue();
+  const { queue, sent, clock } = openQueue();
   const long = 'ß'.repeat(7_000);
   // The longest identities belong to callers with permissions for many topics.
   const publishes = Array.from({ length: 100 }, () => publishOf(long));
@@ -230,6 +207,7 @@ test('a request has at most 1 MiB, which every node accepts', async () => {
     const response = respondTo(request);
     received += (response.body as { responses: unknown[] }).responses.length;
     respond(response);
+    clock.advance(5);
   }
   await responses;
 });
@@ -238,8 +216,14 @@ test('a publish that is too long for a request with others is sent by itself', a
   const { queue, sent } = openQueue();
   const body = `"${'m'.repeat(200_000)}"`;
   const responses = [queue.request(publishOf('ann', { body })), queue.request(publishOf('bob', { body }))];
-  for (const i of [0, 1]) (await nth(sent, i)).respond(accepted(`${i}`));
-  assert.deepEqual(await Promise.all(responses), [accepted('0'), accepted('1')]);
+  for (const i of [0, 1]) {
+    const { request, respond } = await nth(sent, i);
+    respond(respondTo(request));
+  }
+  assert.deepEqual(
+    (await Promise.all(responses)).map(({ body }) => body),
+    ['ann', 'bob'],
+  );
 });
 
 test('a request in a sampled trace is sent by itself, so that the trace contains the node', async () => {
@@ -251,9 +235,12 @@ test('a request in a sampled trace is sent by itself, so that the trace contains
   };
   const responses = ['01', '00', '00'].map((flags) => queue.request(traced(flags)));
   const [alone, batch] = [await nth(sent, 0), await nth(sent, 1)];
-  assert.equal(alone.request.path, '/v1/messages');
-  assert.equal(batch.request.path, '/v1/publishes');
-  alone.respond(accepted('ann'));
+  assert.equal(alone.request.headers[traceparentHeader], `00-${ids}-01`);
+  assert.deepEqual(
+    sent.map(({ request }) => JSON.parse(request.body).publishes.length),
+    [1, 2],
+  );
+  alone.respond(respondTo(alone.request));
   batch.respond(respondTo(batch.request));
   await Promise.all(responses);
 });

@@ -1,4 +1,4 @@
-import type { Clock } from '../clock.ts';
+import type { Clock, Timer } from '../clock.ts';
 import { compiledIfBusy } from '../compiled-schema.ts';
 import { identityHeader } from '../contracts/headers.ts';
 import { limits } from '../contracts/limits.ts';
@@ -20,8 +20,6 @@ const slowMs = 50;
  * whatever its settings.
  */
 const maxLength = 256 * 1024;
-/** A node of an earlier release does not know batches. After this time in milliseconds, it may have been upgraded. */
-const retryMs = 30_000;
 
 /** How requests of one kind are combined. */
 export interface Combination {
@@ -31,35 +29,38 @@ export interface Combination {
   readonly maxItems: number;
   /** Whether the callers of one request often send their next ones together, so that it pays to wait briefly for all of them. */
   readonly waitsForGroup: boolean;
+  /** Whether a request that is alone goes to its own path, because a batch has no place for some of its headers. */
+  readonly needsHeaders: boolean;
 }
 const publishes: Combination = {
   path: '/v1/publishes',
   list: 'publishes',
   maxItems: limits.publishBatch,
   waitsForGroup: true,
+  needsHeaders: false,
 };
-/** Requests of workers that each have one job at a time. Jobs take different times. */
+/** Requests of workers that each have one job at a time. Jobs take different times, and `leaseCallHeader` identifies a lease. */
 export const works: Combination = {
   path: '/v1/works',
   list: 'works',
   maxItems: limits.leasedJobs,
   waitsForGroup: false,
+  needsHeaders: true,
 };
 
 /** A request that waits to be sent. */
 interface Waiting {
   readonly request: ChannelRequest;
-  readonly resolve: (response: ChannelResponse | Promise<ChannelResponse>) => void;
+  readonly resolve: (response: ChannelResponse) => void;
   readonly reject: (reason: unknown) => void;
 }
 
 /**
  * Sends publishes, or requests of workers, to one node. Those that arrive in the same turn of the event loop, or while earlier ones are in progress,
- * become one request, because a request costs more than storing a message. A single one is sent as it is.
+ * become one batch, because a request costs more than storing a message.
  */
 export class RequestCombiner {
   readonly #send: (request: ChannelRequest) => Promise<ChannelResponse>;
-  readonly #flush: (() => void) | undefined;
   readonly #clock: Clock;
   readonly #combination: Combination;
   #waiting: Waiting[] = [];
@@ -68,18 +69,10 @@ export class RequestCombiner {
   /** How many were combined in the request that ended last, and when it ended. */
   #lastSize = 1;
   #lastEndMs = Number.NEGATIVE_INFINITY;
-  #timer: NodeJS.Timeout | undefined;
+  #timer: Timer | undefined;
   #immediate: NodeJS.Immediate | undefined;
-  #knowsBatchesFromMs = 0;
 
-  /** `flush` is called after sending requests that have waited for the event loop here, so that they need not wait for it again. */
-  constructor(
-    send: (request: ChannelRequest) => Promise<ChannelResponse>,
-    clock: Clock,
-    combination = publishes,
-    flush?: () => void,
-  ) {
-    this.#flush = flush;
+  constructor(send: (request: ChannelRequest) => Promise<ChannelResponse>, clock: Clock, combination = publishes) {
     this.#send = send;
     this.#clock = clock;
     this.#combination = combination;
@@ -92,30 +85,34 @@ export class RequestCombiner {
     return this.#clock.monotonicMs() - oldest.startedMs < slowMs;
   }
 
-  /** Sends a request. Returns and throws the same as if it had been sent by itself. */
+  /** Sends a request in a batch, and returns its own response. Throws like `NodeChannel.request`. */
   async request(request: ChannelRequest): Promise<ChannelResponse> {
-    // The trace contains the node's part of a request only if the request is sent by itself.
-    if (isTraced(request) || this.#clock.monotonicMs() < this.#knowsBatchesFromMs) return this.#send(request);
     const { promise, resolve, reject } = Promise.withResolvers<ChannelResponse>();
     const { signal, timeoutMs } = request;
     const abort = (): void => reject(signal?.reason);
     signal?.addEventListener('abort', abort, { once: true });
-    const timer = setTimeout(() => reject(new NodeFailure('timeout', 'a request got no response in time')), timeoutMs);
-    // Node keeps its list of such timers when the last one is cleared, and need not build another for the next request.
-    timer.unref();
-    this.#waiting.push({ request, resolve, reject });
-    this.#sendSoon();
+    const expire = (): void => reject(new NodeFailure('timeout', 'a request got no response in time'));
+    // With `unref`, Node keeps its list of such timers when the last one is closed, and need not build another for the next request.
+    const timer = this.#clock.setTimer(expire, timeoutMs).unref();
+    // A batch belongs to one trace at most.
+    if (isTraced(request)) void this.#deliver([{ request, resolve, reject }]);
+    else this.#enqueue({ request, resolve, reject });
     try {
       return await promise;
     } finally {
-      clearTimeout(timer);
+      timer.close();
       signal?.removeEventListener('abort', abort);
     }
   }
 
+  #enqueue(waiting: Waiting): void {
+    this.#waiting.push(waiting);
+    this.#sendSoon();
+  }
+
   #sendSoon(): void {
     if (this.#isGroupComplete) this.#immediate ??= setImmediate(() => this.#sendWaiting());
-    else this.#timer ??= setTimeout(() => this.#sendWaiting(), maxWaitMs);
+    else this.#timer ??= this.#clock.setTimer(() => this.#sendWaiting(), maxWaitMs);
   }
 
   /**
@@ -129,7 +126,7 @@ export class RequestCombiner {
   }
 
   #sendWaiting(): void {
-    clearTimeout(this.#timer);
+    this.#timer?.close();
     this.#timer = undefined;
     this.#immediate = undefined;
     if (this.#waiting.length === 0) return;
@@ -143,11 +140,10 @@ export class RequestCombiner {
       // The callers that have just got their responses may send their next requests in this turn of the event loop.
       if (this.#waiting.length > 0) this.#sendSoon();
     });
-    this.#flush?.();
     if (this.#waiting.length > 0) this.#sendSoon();
   }
 
-  /** Removes and returns those that are sent next. */
+  /** Removes and returns the requests that are sent next. */
   #take(): Waiting[] {
     let length = 0;
     const tooMany = this.#waiting.findIndex(({ request }, i) => {
@@ -161,34 +157,23 @@ export class RequestCombiner {
   async #deliver(waiting: readonly Waiting[]): Promise<void> {
     const [first] = waiting;
     if (first === undefined) return;
-    if (waiting.length === 1) return this.#sendAlone(waiting);
+    const isAlone = waiting.length === 1;
     try {
+      if (isAlone && this.#combination.needsHeaders) return first.resolve(await this.#send(first.request));
       const response = await this.#send({
         ...first.request,
         path: this.#combination.path,
         body: batchOf(waiting, this.#combination),
         timeoutMs: Math.max(...waiting.map(({ request }) => request.timeoutMs)),
-        signal: undefined,
+        // One caller must not end the requests of others.
+        signal: isAlone ? first.request.signal : undefined,
       });
-      if (response.status === 404) {
-        this.#knowsBatchesFromMs = this.#clock.monotonicMs() + retryMs;
-        return await this.#sendAlone(waiting);
-      }
       const responses = responsesIn(response);
       // An error of the whole request applies to each of its parts.
       for (const [i, { resolve }] of waiting.entries()) resolve(responses[i] ?? response);
     } catch (error) {
       for (const { reject } of waiting) reject(error);
     }
-  }
-
-  async #sendAlone(waiting: readonly Waiting[]): Promise<void> {
-    const responses = waiting.map(({ request, resolve }) => {
-      const response = this.#send(request);
-      resolve(response);
-      return response;
-    });
-    await Promise.allSettled(responses);
   }
 }
 

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { entryLimits } from '../log/entry.ts';
 import { expected } from './expected.ts';
 
 /** Content type of messages that are published without one. */
@@ -16,5 +17,5 @@ const pattern = new RegExp(`^${token}/${token}(?:[\\t ]*;(?:[\\t ]*${token}=(?:$
 /** Content types of new messages. Stored messages, and those from peers, may contain any text. */
 export const mediaTypeSchema = z
   .string()
-  .max(128, { abort: true })
+  .max(entryLimits.contentType, { abort: true })
   .regex(pattern, expected('a media type such as text/plain; charset=utf-8'));

@@ -1,124 +1,26 @@
 /**
  * The node's internal HTTP API (`/v1`). Nodes validate requests with these schemas, and the cluster client validates responses.
- * Hashes, origins and hybrid clock values are lower-case hex; an `hlc` has 16 digits, so that it sorts as text.
  */
 import { z } from 'zod';
-import { entryLimits } from '../log/entry.ts';
-import { areMessages } from './are-messages.ts';
 import { boundedList } from './bounded-list.ts';
 import { expected } from './expected.ts';
-import { fieldText } from './field-text.ts';
+import { hashSchema, hlcSchema, originSchema, sizeSchema, tokenSchema } from './identifiers.ts';
 import { limits } from './limits.ts';
-import { defaultContentType, mediaTypeSchema } from './media-type.ts';
-import { deliveryProblem } from './queue-headers.ts';
-import { topicNameSchema } from './topic-name.ts';
+import { messageSchema } from './message.ts';
+import { publishRequestSchema } from './publish.ts';
 
-export const originSchema = z.string().regex(/^[0-9a-f]{32}$/, expected('32 hexadecimal digits'));
-export const hashSchema = z.string().regex(/^[0-9a-f]{64}$/, expected('64 hexadecimal digits'));
-const hlcSchema = z.string().regex(/^[0-9a-f]{16}$/, expected('16 hexadecimal digits'));
-/** A consistency token, opaque to clients; see `consistency-token.ts`. The longest one contains 1,024 origins. */
-export const tokenSchema = z
-  .string()
-  .regex(/^[A-Za-z0-9_-]{1,30042}$/, expected('a consistency token as it was received'));
-const sizeSchema = z.int().min(0);
-
-const wellFormed = (text: string): boolean => text.isWellFormed();
-/** Text without lone surrogates, which UTF-8 would replace by another character. */
-const textSchema = z.string().refine(wellFormed, 'expected well-formed Unicode, found a lone surrogate');
-
-const { headers: maxHeaders, headerValue: maxHeaderValue } = entryLimits;
-
-// Limits the number before the schema checks each header: the schema reports every invalid one, and hundreds of thousands overflow its stack.
-const fewHeaders = z.custom<Record<string, unknown>>(
-  (value) =>
-    typeof value === 'object' &&
-    value !== null &&
-    !Array.isArray(value) &&
-    // `z.record` silently drops this name.
-    !Object.hasOwn(value, '__proto__') &&
-    Object.keys(value).length <= maxHeaders,
-  expected(`an object of at most ${maxHeaders} headers, none of them named __proto__`),
-);
-
-const headersSchema = fewHeaders
-  .pipe(
-    z.record(
-      z.string().regex(/^[a-z0-9!#$%&'*+.^_`|~-]{1,64}$/, expected('a lower-case header name')),
-      fieldText(0, maxHeaderValue),
-    ),
-  )
-  .superRefine((headers, context) => {
-    const problem = deliveryProblem(headers);
-    if (problem !== undefined) context.addIssue({ code: 'custom', message: problem });
-  })
-  .meta({
-    type: 'object',
-    maxProperties: maxHeaders,
-    additionalProperties: {
-      type: 'string',
-      maxLength: maxHeaderValue,
-      description: `At most ${maxHeaderValue} bytes of UTF-8.`,
-    },
-  });
-
-/** A message as clients publish it; the node that accepts it adds the other fields. */
-export const draftSchema = z.strictObject({
-  topic: topicNameSchema,
-  body: textSchema,
-  contentType: mediaTypeSchema.default(defaultContentType),
-  key: fieldText(1, entryLimits.key).optional(),
-  headers: headersSchema.default({}),
-  idempotencyKey: fieldText(1, entryLimits.idempotencyKey).optional(),
-});
-export type Draft = z.infer<typeof draftSchema>;
-export type DraftInput = z.input<typeof draftSchema>;
-
-/** Limits the number of messages in a request before their content is checked. */
-export const fewDrafts = z.custom<readonly unknown[]>(
-  (value) => Array.isArray(value) && value.length >= 1 && value.length <= limits.publishBatch,
-  expected(`1 to ${limits.publishBatch} messages`),
-);
-
-/** How long a publish waits for other nodes by default, in milliseconds. */
-export const defaultTimeoutMs = 5_000;
-
-/**
- * `POST /v1/messages`. The author is the subject of the verified identity. Either all drafts are accepted, in order, or none. Other nodes
- * may receive them in parts. If one is invalid, the problem document contains its index as `message`.
- */
-export const publishRequestSchema = z.strictObject({
-  messages: fewDrafts.pipe(z.array(draftSchema)),
-  /** Number of nodes, including this one, that must flush the messages before the response is sent. */
-  acks: z.int().min(1).max(limits.acks).default(1),
-  timeoutMs: z.int().min(0).max(limits.waitMs).default(defaultTimeoutMs),
-});
-export type PublishRequest = z.infer<typeof publishRequestSchema>;
-export type PublishRequestInput = Omit<z.input<typeof publishRequestSchema>, 'messages'> & {
-  readonly messages: readonly DraftInput[];
-};
-
-const publishResultSchema = z.object({
-  id: hashSchema,
-  origin: originSchema,
-  seq: sizeSchema,
-  hlc: hlcSchema,
-  /** True if the idempotency key was used before; this is then the first message with the key, not a new one. */
-  duplicate: z.boolean(),
-  heldBy: z.int().min(1),
-  /**
-   * Whether this message may still be replaced on all nodes by another one with the same idempotency key. False without a key;
-   * absent in responses of older nodes.
-   */
-  idMayChange: z.boolean().optional(),
-});
-export type PublishResult = z.infer<typeof publishResultSchema>;
-
-/** Status 201 if `acks` nodes have all messages, 202 if `timeoutMs` passed first; `heldBy` is correct in both cases. */
-export const publishResponseSchema = z.object({
-  results: z.array(publishResultSchema),
-  token: tokenSchema,
-});
-export type PublishResponse = z.infer<typeof publishResponseSchema>;
+export { hashSchema, originSchema, tokenSchema } from './identifiers.ts';
+export { type Draft, type DraftInput, draftSchema, type Message, messageSchema } from './message.ts';
+export {
+  defaultTimeoutMs,
+  fewDrafts,
+  type PublishRequest,
+  type PublishRequestInput,
+  type PublishResponse,
+  type PublishResult,
+  publishRequestSchema,
+  publishResponseSchema,
+} from './publish.ts';
 
 /**
  * `POST /v1/erasures`: erases the bodies of these messages on all nodes; all or none. Throws `NOT_FOUND` with the index of the first message
@@ -132,23 +34,6 @@ export const eraseRequestSchema = z.strictObject({
 export type EraseRequestInput = z.input<typeof eraseRequestSchema>;
 export const eraseResponseSchema = z.object({ heldBy: z.int().min(1), token: tokenSchema });
 export type EraseResponse = z.infer<typeof eraseResponseSchema>;
-
-export const messageSchema = z.object({
-  id: hashSchema,
-  origin: originSchema,
-  seq: sizeSchema,
-  hlc: hlcSchema,
-  topic: z.string(),
-  author: z.string(),
-  contentType: z.string(),
-  headers: z.record(z.string(), z.string()),
-  key: z.string().nullable(),
-  body: z.string(),
-});
-export type Message = z.infer<typeof messageSchema>;
-
-/** The slower `messageSchema` runs only for invalid lists, to report what is wrong. */
-const messagesSchema = z.custom<Message[]>(areMessages).or(z.array(messageSchema));
 
 export const topicSchema = z.object({
   name: z.string(),
@@ -179,7 +64,7 @@ export type TopicsResponse = z.infer<typeof topicsResponseSchema>;
  */
 export const messagesResponseSchema = z.object({
   topic: topicSchema,
-  items: messagesSchema,
+  items: z.array(messageSchema),
   hasNext: z.boolean(),
   hasPrevious: z.boolean(),
   /**
@@ -412,7 +297,7 @@ export type ErasedMessage = z.infer<typeof erasedMessageSchema>;
  * if the request has `erasures=true`, which nodes of release 0.1.0 reject.
  */
 export const syncResponseSchema = z.object({
-  items: messagesSchema,
+  items: z.array(messageSchema),
   erased: z.array(erasedMessageSchema).optional(),
   token: tokenSchema,
   more: z.boolean(),
@@ -433,7 +318,6 @@ export type ChangesEvent = z.infer<typeof changesEventSchema>;
 /**
  * `GET /v1/stream?topic=&since=` returns `text/event-stream`: one event `message` per entry, with a `Message` as `data` and a token as
  * `id`. A comment line every 10 s keeps idle connections open. Without `since`, the stream starts with new messages. If a client reads too
- * slowly, its stream ends with the event `cut` and the data `{"reason":"slow-reader"}`. It can resume with its last token. Requests that
- * accept `batchesType` get the messages in batches instead (message-batches.ts).
+ * slowly, its stream ends with the event `cut` and the data `{"reason":"slow-reader"}`. It can resume with its last token.
  */
 export const streamKeepAliveMs = 10_000;

@@ -3,7 +3,7 @@ import { limits } from './limits.ts';
 
 /**
  * `POST /v1/publishes`: publishes of several callers. Each is accepted or rejected by itself, as if it had been sent to `/v1/messages`.
- * The response is sent once all of them have theirs. Nodes of earlier releases respond with `NOT_FOUND`.
+ * The response is sent once all of them have theirs.
  */
 export const publishBatchSchema = z.strictObject({
   publishes: z

@@ -64,7 +64,7 @@ export function jobKeyOf({
   key,
   headers,
 }: {
-  readonly key?: string | null;
+  readonly key?: string | null | undefined;
   readonly headers: Headers;
 }): string | undefined {
   return key ?? (headers[jobKeyHeader] || undefined);

@@ -8,10 +8,6 @@ export const longestTopicName = entryLimits.topic;
 
 export const topicNameSchema = z.string().regex(topicName, expected(topicRule));
 
-export function isTopicName(text: string): boolean {
-  return topicName.test(text);
-}
-
 /** Returns `name` if it is allowed. Throws `INVALID_TOPIC` otherwise. */
 export function requireTopicName(name: string): string {
   if (topicName.test(name)) return name;

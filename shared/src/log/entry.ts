@@ -25,8 +25,8 @@ export interface Entry {
   readonly author: string;
   readonly contentType: string;
   readonly headers: Readonly<Record<string, string>>;
-  readonly key?: string;
-  readonly idempotencyKey?: string;
+  readonly key?: string | undefined;
+  readonly idempotencyKey?: string | undefined;
   readonly body: Uint8Array;
 }
 
@@ -52,7 +52,7 @@ const version = 1;
 const originLength = 16;
 const hasKey = 1;
 const hasIdempotencyKey = 2;
-const headerNamePattern = /^[a-z0-9!#$%&'*+.^_`|~-]{1,64}$/;
+export const headerName = /^[a-z0-9!#$%&'*+.^_`|~-]{1,64}$/;
 const originPattern = /^[0-9a-f]{32}$/;
 
 /** Length of the longest possible encoding in bytes: every field at its limit, with its length field. */
@@ -71,6 +71,16 @@ export const maxEntryBytes =
   (1 + entryLimits.idempotencyKey) +
   (4 + entryLimits.body);
 
+/** Upper bound for everything in an encoding except the body and the texts. */
+const overheadBytes = 64;
+
+/** Returns slightly more than the length of the encoding, without measuring the texts. */
+export function estimatedBytes(entry: Omit<Entry, 'origin' | 'seq' | 'hlc'>): number {
+  let size = overheadBytes + entry.body.length + entry.topic.length + 3 * entry.author.length;
+  for (const name in entry.headers) size += 4 + name.length + 3 * (entry.headers[name]?.length ?? 0);
+  return size + 3 * ((entry.key?.length ?? 0) + (entry.idempotencyKey?.length ?? 0) + entry.contentType.length);
+}
+
 /**
  * Returns the canonical encoding of `entry`. For fields that the publisher sets, throws a `GrapevineError` (`INVALID_TOPIC`,
  * `PAYLOAD_TOO_LARGE`, `INVALID_ARGUMENT`) with the name of the field that is outside `entryLimits`. Throws `RangeError` for
@@ -84,14 +94,15 @@ export function encodeEntry(entry: Entry): Uint8Array {
 
 /** Appends what `encodeEntry` returns to `writer`, and throws like it. */
 export function writeEntry(writer: ByteWriter, entry: Entry): void {
-  requirePublishable(entry);
+  const label = labelBytes(entry);
   const headers = headersOf(entry);
+  requireWithinLimits(entry, headers);
   writer.u8(version);
   writer.u8((entry.key === undefined ? 0 : hasKey) | (entry.idempotencyKey === undefined ? 0 : hasIdempotencyKey));
   writer.bytes(originBytes(entry.origin));
   writer.u48(entry.seq);
   writer.u64(entry.hlc);
-  writer.bytes(labelBytes(entry));
+  writer.bytes(label);
   writer.u8(headers.length);
   for (const [name, value] of headers) {
     writer.text8(name);
@@ -116,7 +127,7 @@ function labelBytes({ topic, author, contentType }: Label): Uint8Array {
   if (!topicName.test(topic)) {
     throw new GrapevineError('INVALID_TOPIC', `Expected a topic of ${topicRule}`);
   }
-  requireText('author', author, 1, entryLimits.author);
+  requireAuthor(author);
   requireText('contentType', contentType, 1, entryLimits.contentType);
   labelWriter.reset();
   labelWriter.text8(topic);
@@ -217,15 +228,18 @@ function byName([a]: Header, [b]: Header): number {
   return a < b ? -1 : 1;
 }
 
-/** Checks the fields that the publisher sets, and throws like `encodeEntry`. */
-export function requirePublishable(entry: Omit<Entry, 'origin' | 'seq' | 'hlc'>): void {
-  const headers = headersOf(entry);
-  labelBytes(entry);
+/** Throws `INVALID_ARGUMENT` for an author that an entry cannot have. */
+export function requireAuthor(author: string): void {
+  requireText('author', author, 1, entryLimits.author);
+}
+
+/** Checks the fields that `labelBytes` does not, and throws like `encodeEntry`. */
+function requireWithinLimits(entry: Entry, headers: readonly Header[]): void {
   if (headers.length > entryLimits.headers) {
     throw invalid(`headers: found ${headers.length}, expected at most ${entryLimits.headers}.`);
   }
   for (const [name, value] of headers) {
-    if (!headerNamePattern.test(name)) {
+    if (!headerName.test(name)) {
       throw invalid('headers: expected names that are lower-case HTTP tokens of 1 to 64 characters.');
     }
     requireText(`headers.${name}`, value, 0, entryLimits.headerValue);
@@ -277,7 +291,7 @@ function readHeaders(reader: ByteReader): Record<string, string> {
   let previous = '';
   for (let i = 0; i < count; i++) {
     const name = reader.utf8(reader.u8());
-    if (!headerNamePattern.test(name)) throw new DecodeError('Expected a header name that is a lower-case token.');
+    if (!headerName.test(name)) throw new DecodeError('Expected a header name that is a lower-case token.');
     if (name <= previous) throw new DecodeError('Expected headers sorted by name, each name once.');
     headers.push([name, reader.utf8(bounded('header value', reader.u16(), 0, entryLimits.headerValue))]);
     previous = name;
