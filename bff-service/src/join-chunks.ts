@@ -11,7 +11,7 @@ const maxChunks = 1_024;
  * client more than the message itself.
  */
 export async function* joinChunks(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, undefined> {
-  const incoming = new ReadAhead(oneByOne(chunks), {
+  const incoming = new ReadAhead(chunks, {
     maxItems: maxChunks,
     maxSize: maxBytes,
     sizeOf: ({ length }) => length,
@@ -28,8 +28,4 @@ export async function* joinChunks(chunks: AsyncIterable<Uint8Array>): AsyncGener
   } finally {
     incoming.stop();
   }
-}
-
-async function* oneByOne(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<readonly Uint8Array[], void, undefined> {
-  for await (const chunk of chunks) yield [chunk];
 }

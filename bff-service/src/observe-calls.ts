@@ -10,7 +10,7 @@ import type { RpcHandlerOptions } from './rpc-handler.ts';
 const buckets = [0.002, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30];
 
 /** Logs every finished call, and the causes of errors that the client did not cause; records durations. */
-export function observeCalls(log: Logger, clock: Clock, registry: Registry): RpcHandlerOptions['observe'] {
+export function observeCalls(logger: Logger, clock: Clock, registry: Registry): RpcHandlerOptions['observe'] {
   const seconds = new Histogram({
     name: 'grapevine_rpc_duration_seconds',
     help: 'Time from the arrival of a call to the end of the response; for streams, their whole duration.',
@@ -18,7 +18,7 @@ export function observeCalls(log: Logger, clock: Clock, registry: Registry): Rpc
     buckets,
     registers: [registry],
   });
-  const requests = new RequestLog(log, clock);
+  const requests = new RequestLog(logger, clock);
   return (method, call, request, response) => {
     requests.watch(request, response, (status, ms) => {
       const { caller, error, requestId } = call;
@@ -26,7 +26,7 @@ export function observeCalls(log: Logger, clock: Clock, registry: Registry): Rpc
       seconds.observe({ method, code }, ms / 1_000);
       const { cause } = error ?? {};
       if (status !== 'aborted' && cause instanceof GrapevineError && cause.status >= 500) {
-        log[cause.code === 'INTERNAL' ? 'error' : 'warn']({ err: cause, code: cause.code, requestId }, 'failed');
+        logger[cause.code === 'INTERNAL' ? 'error' : 'warn']({ err: cause, code: cause.code, requestId }, 'failed');
       }
       return caller?.identity.subject;
     });

@@ -1,13 +1,13 @@
 export interface ReadAheadLimits<Item> {
-  /** Items that may wait; the source is not read while there are more. The last list may exceed it. */
+  /** Items that may wait; the source is not read while there are more. */
   readonly maxItems: number;
-  /** The same for their sizes together. */
+  /** The same for their sizes together. The last item may exceed it. */
   readonly maxSize: number;
   readonly sizeOf: (item: Item) => number;
 }
 
 /**
- * Reads a source of lists ahead of its consumer, so that the next items are there as soon as the consumer is ready for them. A source that delivers
+ * Reads a source ahead of its consumer, so that the next items are there as soon as the consumer is ready for them. A source that delivers
  * faster is read only as fast as its items are taken.
  */
 export class ReadAhead<Item> {
@@ -19,13 +19,13 @@ export class ReadAhead<Item> {
   /** Wakes whichever side waits for the other: they never wait at the same time. */
   #wake: () => void = () => {};
 
-  constructor(source: AsyncIterable<readonly Item[]>, limits: ReadAheadLimits<Item>) {
+  constructor(source: AsyncIterable<Item>, limits: ReadAheadLimits<Item>) {
     this.#limits = limits;
     void this.#read(source);
   }
 
   /**
-   * Returns the first items of `count` that it returns, at least one; none when the source has ended or `stop` was called. Throws the error
+   * Returns as many of the waiting items as `count` says, at least one; none when the source has ended or `stop` was called. Throws the error
    * of the source after its last item.
    */
   async take(count: (waiting: readonly Item[]) => number): Promise<readonly Item[]> {
@@ -49,14 +49,12 @@ export class ReadAhead<Item> {
     return this.#waiting.length >= this.#limits.maxItems || this.#size >= this.#limits.maxSize;
   }
 
-  async #read(source: AsyncIterable<readonly Item[]>): Promise<void> {
+  async #read(source: AsyncIterable<Item>): Promise<void> {
     try {
-      for await (const items of source) {
+      for await (const item of source) {
         if (this.#isOver) return;
-        for (const item of items) {
-          this.#waiting.push(item);
-          this.#size += this.#limits.sizeOf(item);
-        }
+        this.#waiting.push(item);
+        this.#size += this.#limits.sizeOf(item);
         this.#wake();
         while (this.#isFull && !this.#isOver) await this.#change();
       }

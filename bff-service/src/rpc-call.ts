@@ -2,14 +2,12 @@ import { type ConnectError, createContextKey, type HandlerContext } from '@conne
 import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
 import { requireScope } from '@grapevine/shared/identity/identity.ts';
 import type { Scope } from '@grapevine/shared/identity/scopes.ts';
-import { MessageRuns } from './message-runs.ts';
 
 /** A call from the arrival of its request until the end of the response. */
 export interface RpcCall {
   readonly requestId: string | undefined;
   /** Closes the connection of a client that does not read. */
   readonly cut: () => void;
-  readonly runs: MessageRuns;
   /** Set once the gateway's signature is verified; public services have no caller. */
   caller?: Caller;
   /** Monotonic time until which the client waits, if it has set a timeout. */
@@ -18,10 +16,7 @@ export interface RpcCall {
   error?: ConnectError;
 }
 
-export const callKey = createContextKey<RpcCall>(
-  { requestId: undefined, cut: () => {}, runs: new MessageRuns('') },
-  { description: 'the call' },
-);
+export const callKey = createContextKey<RpcCall>({ requestId: undefined, cut: () => {} }, { description: 'the call' });
 
 /** Returns the caller. Throws `FORBIDDEN` unless it has `scope`, for all topics or for some. */
 export function callerOf(context: HandlerContext, scope: Scope): Caller {
@@ -29,10 +24,6 @@ export function callerOf(context: HandlerContext, scope: Scope): Caller {
   if (caller === undefined) throw new Error('The identity of the caller was not verified.');
   requireScope(caller.identity, scope);
   return caller;
-}
-
-export function runsOf(context: HandlerContext): MessageRuns {
-  return context.values.get(callKey).runs;
 }
 
 export function cutterOf(context: HandlerContext): () => void {

@@ -1,5 +1,4 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { DescMethod } from '@bufbuild/protobuf';
 import {
   ConnectError,
   type ConnectRouter,
@@ -22,7 +21,6 @@ import type { IdentityVerifier } from '@grapevine/shared/identity/identity.ts';
 import { verifyGateway } from '@grapevine/shared/identity/verify-gateway.ts';
 import { withGrpcWebText } from './grpc-web-text.ts';
 import { joinChunks } from './join-chunks.ts';
-import { MessageRuns } from './message-runs.ts';
 import { presentErrors } from './present-errors.ts';
 import { callKey, type RpcCall } from './rpc-call.ts';
 import { addDetail, connectErrorOf } from './rpc-errors.ts';
@@ -36,13 +34,14 @@ export interface RpcHandlerOptions {
   readonly aliases: Readonly<Record<string, string>>;
   readonly verifier: IdentityVerifier;
   readonly clock: Clock;
-  /** Methods that read requests by `MessageRuns.allRequests`. */
-  readonly readInRuns: ReadonlySet<DescMethod>;
   /** Largest message of a client, in bytes. */
   readonly maxRequestBytes: number;
   /** Called for every call of a method, such as `grapevine.v1.Messages/Publish`. */
   readonly observe: (method: string, call: RpcCall, request: IncomingMessage, response: ServerResponse) => void;
 }
+
+/** Shorter responses are not compressed. Without its body, a message takes about 500 bytes, which hardly get shorter. */
+const compressMinBytes = 1_536;
 
 /**
  * Serves calls in the protocols Connect, gRPC-Web and gRPC. Unlike the adapter of the library, it verifies the gateway's signature before it
@@ -82,6 +81,7 @@ export function rpcHandler(options: RpcHandlerOptions): (request: IncomingMessag
 
   const router = createConnectRouter({
     acceptCompression: [compressionGzip, compressionBrotli],
+    compressMinBytes,
     readMaxBytes: options.maxRequestBytes,
     // A misspelt field, such as an idempotency key, must not be ignored. Scripts find every field, also with its default value.
     jsonOptions: { ignoreUnknownFields: false, alwaysEmitImplicit: true },
@@ -102,21 +102,17 @@ export function rpcHandler(options: RpcHandlerOptions): (request: IncomingMessag
     if (handler === undefined) throw new GrapevineError('NOT_FOUND', `There is no method at ${path}.`);
     // Its span is named after it, as after a route of Express.
     Object.assign(request, { route: { path } });
-    const runs = new MessageRuns(request.headers['content-type'] ?? '');
-    const call: RpcCall = { requestId: requestIdOf(request), cut: () => response.destroy(), runs };
+    const call: RpcCall = { requestId: requestIdOf(request), cut: () => response.destroy() };
     requests.set(call, request);
     options.observe(path.slice(1), call, request, response);
     const values = createContextValues().set(callKey, call);
     const respond = withGrpcWebText(async (received) => {
-      const requestBody = options.readInRuns.has(handler.method)
-        ? { body: runs.firstOfRequests(received.body as AsyncIterable<Uint8Array>, options.maxRequestBytes) }
-        : {};
-      const result = await handler({ ...received, ...requestBody });
+      const result = await handler(received);
       if (result.status >= 400 && result.body === undefined) throw unsuitable(request, handler);
       const { body } = result;
       const isStream = body !== undefined && handler.method.methodKind !== 'unary';
       const status = result.status >= 400 ? statusOf(call, result.status) : result.status;
-      return { ...result, status, ...(isStream ? { body: joinChunks(runs.withFollowing(body)) } : {}) };
+      return { ...result, status, ...(isStream ? { body: joinChunks(body) } : {}) };
     });
     const received = universalRequestFromNodeRequest(request, response, undefined, values);
     await universalResponseToNodeResponse(await respond(received), response);
@@ -134,8 +130,8 @@ export function rpcHandler(options: RpcHandlerOptions): (request: IncomingMessag
  * Returns the catalogue's HTTP status for an error of Connect. The protocol's own ones are above 500 for some errors that clients cause, such as a
  * short timeout, and gateways avoid an instance with many of these.
  */
-function statusOf({ error }: RpcCall, usual: number): number {
-  return error?.cause instanceof GrapevineError ? error.cause.status : usual;
+function statusOf({ error }: RpcCall, ofProtocol: number): number {
+  return error?.cause instanceof GrapevineError ? error.cause.status : ofProtocol;
 }
 
 /** Returns the error for a request that is not a call in any of the protocols. */

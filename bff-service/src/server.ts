@@ -1,16 +1,14 @@
-import type { IncomingMessage, RequestListener, Server, ServerResponse } from 'node:http';
+import type { RequestListener, Server } from 'node:http';
 import type { Clock } from '@grapevine/shared/clock.ts';
 import type { ClusterClient } from '@grapevine/shared/cluster-client/cluster-client.ts';
-import { identityHeader, maxForwardedHeaderBytes } from '@grapevine/shared/contracts/headers.ts';
+import { maxForwardedHeaderBytes } from '@grapevine/shared/contracts/headers.ts';
+import { bffProbes } from '@grapevine/shared/http/health.ts';
 import type { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
 import { offeredProtocols } from '@grapevine/shared/http/offer-http2.ts';
 import { sendProblem } from '@grapevine/shared/http/problem-handler.ts';
 import { createInternalServer } from '@grapevine/shared/http/tls-server.ts';
 import type { IdentityVerifier } from '@grapevine/shared/identity/identity.ts';
-import { verifyGateway } from '@grapevine/shared/identity/verify-gateway.ts';
-import { serveMetrics } from '@grapevine/shared/metrics.ts';
 import type { Random } from '@grapevine/shared/random.ts';
-import { release } from '@grapevine/shared/release.ts';
 import { traceRequests } from '@grapevine/shared/tracing/trace-requests.ts';
 import type { Tracing } from '@grapevine/shared/tracing/tracing.ts';
 import type { Logger } from 'pino';
@@ -39,7 +37,7 @@ export interface ServerPorts {
   /** Verifies identity headers from the gateway. */
   readonly verifier: IdentityVerifier;
   readonly clock: Clock;
-  readonly log: Logger;
+  readonly logger: Logger;
   readonly registry: Registry;
   readonly random: Random;
   readonly limits: ServerLimits;
@@ -63,7 +61,7 @@ export interface RpcServer {
 
 /** Creates the server for services: HTTP/1.1 and HTTP/2 on the same port. */
 export function createRpcServer(ports: ServerPorts): RpcServer {
-  const { cluster, verifier, clock, log, registry, limits } = ports;
+  const { cluster, verifier, clock, logger, registry, limits } = ports;
   const publicServices = new Set([Health.typeName, ServerReflection.typeName]);
   const services = new Set([Messages.typeName, Queues.typeName, Cluster.typeName]);
   const serveCall = rpcHandler({
@@ -81,18 +79,17 @@ export function createRpcServer(ports: ServerPorts): RpcServer {
       '/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo':
         '/grpc.reflection.v1.ServerReflection/ServerReflectionInfo',
     },
-    readInRuns: new Set([Messages.method.publishStream]),
     verifier,
     clock,
     maxRequestBytes: limits.maxRequestBytes,
-    observe: observeCalls(log, clock, registry),
+    observe: observeCalls(logger, clock, registry),
   });
   const trace = traceRequests(ports.tracing);
-  const pages = operationPages(ports);
+  const probes = bffProbes(ports);
   const app: RequestListener = (request, response) => {
-    const page = pages.get(request.url ?? '');
-    if (page === undefined) trace(request, response, () => serveCall(request, response));
-    else page(request, response).catch((error: unknown) => sendProblem(request, response, error));
+    const probe = probes.get(request.url ?? '');
+    if (probe === undefined) trace(request, response, () => serveCall(request, response));
+    else probe(request, response).catch((error: unknown) => sendProblem(request, response, error));
   };
   // A stream of messages may take any time to arrive.
   const httpLimits = {
@@ -102,33 +99,4 @@ export function createRpcServer(ports: ServerPorts): RpcServer {
   };
   const server = createInternalServer(httpLimits, app, ports.tls, offeredProtocols);
   return { server, drain: serveHttp2(server, app) };
-}
-
-/**
- * `/healthz` (the process runs), `/readyz` (a node is reachable) and `/metrics`. They need no authentication, because the service listens on
- * loopback. The gateway sends an identity to `/readyz` to check whether this service accepts its signatures.
- */
-function operationPages({
-  cluster,
-  verifier,
-  registry,
-}: ServerPorts): ReadonlyMap<string, (request: IncomingMessage, response: ServerResponse) => Promise<void>> {
-  const sendStatus = (response: ServerResponse): void => {
-    const body = JSON.stringify({ status: 'ok', ...release() });
-    // With the length, gateways read the release from the response.
-    response.writeHead(200, { 'content-type': 'application/json', 'content-length': Buffer.byteLength(body) });
-    response.end(body);
-  };
-  return new Map([
-    ['/healthz', async (_request, response) => sendStatus(response)],
-    [
-      '/readyz',
-      async (request, response) => {
-        if (request.headers[identityHeader] !== undefined) verifyGateway(verifier, request);
-        await cluster.requireReachable();
-        sendStatus(response);
-      },
-    ],
-    ['/metrics', (request, response) => serveMetrics(registry, request, response)],
-  ]);
 }

@@ -38,6 +38,7 @@ export async function startServiceUnderTest(nodes = 3, limits: Partial<ServerLim
   const closing = new AbortController();
   const { server, drain } = createRpcServer({
     ...parts,
+    logger: parts.log,
     cluster: parts.client,
     random: new SeededRandom(1),
     limits: { maxRequestBytes, heartbeatMs: 100, slowReaderMs: 2_000, requestTimeoutMs: 30_000, ...limits },

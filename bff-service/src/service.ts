@@ -15,14 +15,14 @@ const drainMs = 5_000;
 const idleGraceMs = 2_000;
 
 /** Starts the service. Throws `CONFIG_INVALID` for unusable key files and `PORT_TAKEN` if the port is in use. */
-export async function startRpcService(config: Config, log: Logger): Promise<StartedService> {
+export async function startRpcService(config: Config, logger: Logger): Promise<StartedService> {
   const { host, port, ...limits } = config.bffService;
   await using opened = new AsyncDisposableStack();
-  const bff = opened.use(await openBff(serviceName, 'bffService', config, log));
+  const bff = opened.use(await openBff(serviceName, 'bffService', config, logger));
   const closing = new AbortController();
   const { server, drain } = createRpcServer({
     ...bff,
-    log,
+    logger,
     random: systemRandom,
     limits: { ...limits, heartbeatMs: streamKeepAliveMs },
     closing: closing.signal,

@@ -61,6 +61,7 @@ export async function openBff(
     tls: keys.tls,
     requestTimeoutMs,
     onAttempt: timeCalls(registry),
+    logger: log,
   });
   opened.defer(() => cluster.stop());
   const running = opened.move();

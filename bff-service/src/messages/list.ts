@@ -14,7 +14,7 @@ import type { MessagesListRequest, MessagesListResponseSchema } from '../generat
 import { given } from '../given.ts';
 import { countThatFits } from '../response-size.ts';
 import { callerOf } from '../rpc-call.ts';
-import { messageView } from './message-view.ts';
+import { messageView } from './message-fields.ts';
 
 /** `before` with this value starts at the newest message. Cursors have at least 40 characters, so none is equal to it. */
 const endOfTopic = 'end';

@@ -1,21 +1,17 @@
+import type { MessageInitShape } from '@bufbuild/protobuf';
 import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
 import { pause } from '@grapevine/shared/cluster-client/pause.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { catalogue, type ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
 import { GrapevineError, toGrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import type { ErrorDetail } from '../generated/grapevine/v1/error_pb.ts';
-import type { PublishStreamRequest } from '../generated/grapevine/v1/messages_pb.ts';
+import type { PublishStreamRequest, PublishStreamResponseSchema } from '../generated/grapevine/v1/messages_pb.ts';
 import { ReadAhead } from '../read-ahead.ts';
 import { errorDetail } from '../rpc-errors.ts';
-import { type Publication, type PublishedView, publishedView, readPublication } from './publish.ts';
+import { type Publication, publishedView, readPublication } from './publish.ts';
 import type { StreamPorts } from './stream-ports.ts';
 
 /** What became of one message. */
-export interface PublishStreamResult {
-  readonly result:
-    | { readonly case: 'published'; readonly value: PublishedView }
-    | { readonly case: 'error'; readonly value: ErrorDetail };
-}
+type PublishStreamResult = MessageInitShape<typeof PublishStreamResponseSchema>;
 
 /** Messages of one stream that wait while others are being stored: enough for the next two requests to a node. */
 const maxWaiting = 2 * limits.publishBatch;
@@ -30,16 +26,15 @@ const passing: ReadonlySet<ErrorCode> = new Set(['OVERLOADED', 'UNAVAILABLE']);
 const retryMs = 250;
 
 /**
- * Stores messages of one client as they arrive, and returns one response for each, in the same order: those of messages that were stored
- * together in one list. `requests` are lists too. While a request to a node is in progress, the next messages are collected, so that a fast
- * client shares each flush of the disk among many. There is one request at a time, and all go to the same node while it is available, so
- * the messages keep their order.
+ * Stores messages of one client as they arrive, and returns one response for each, in the same order. While a request to a node is in
+ * progress, the next messages are collected, so that a fast client shares each flush of the disk among many. There is one request at a time,
+ * and all go to the same node while it is available, so the messages keep their order.
  */
 export async function* publishStream(
   ports: StreamPorts,
   caller: Caller,
-  requests: AsyncIterable<readonly PublishStreamRequest[]>,
-): AsyncGenerator<readonly PublishStreamResult[], void, undefined> {
+  requests: AsyncIterable<PublishStreamRequest>,
+): AsyncGenerator<PublishStreamResult, void, undefined> {
   const { closing } = ports;
   const incoming = new ReadAhead(publicationsOf(requests), {
     maxItems: maxWaiting,
@@ -58,7 +53,7 @@ export async function* publishStream(
       // Begins before the client reads the responses, so that the disk does not wait for it.
       storing = storeNext();
       storing.catch(() => {});
-      yield responses;
+      for (const response of responses) yield response;
     }
     if (closing.aborted) {
       throw new GrapevineError(
@@ -74,9 +69,9 @@ export async function* publishStream(
 
 /** Returns decoded messages, with the error in the place of an invalid one. */
 async function* publicationsOf(
-  requests: AsyncIterable<readonly PublishStreamRequest[]>,
-): AsyncGenerator<readonly (Publication | GrapevineError)[], void, undefined> {
-  for await (const list of requests) yield list.map(publicationOf);
+  requests: AsyncIterable<PublishStreamRequest>,
+): AsyncGenerator<Publication | GrapevineError, void, undefined> {
+  for await (const request of requests) yield publicationOf(request);
 }
 
 function publicationOf(request: PublishStreamRequest): Publication | GrapevineError {

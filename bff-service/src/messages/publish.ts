@@ -2,23 +2,24 @@ import type { MessageInitShape } from '@bufbuild/protobuf';
 import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
 import type { ClusterClient, PublishOutcome } from '@grapevine/shared/cluster-client/cluster-client.ts';
 import { ofOne } from '@grapevine/shared/cluster-client/of-one.ts';
-import { type Draft as CheckedDraft, draftSchema, publishRequestSchema } from '@grapevine/shared/contracts/node-api.ts';
-import { requireTopicName } from '@grapevine/shared/contracts/topic-name.ts';
+import type { Draft } from '@grapevine/shared/contracts/message.ts';
+import { publishRequestSchema } from '@grapevine/shared/contracts/publish.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { parseInput } from '@grapevine/shared/http/parse.ts';
 import type {
-  Draft,
+  Published,
   PublishRequest,
   PublishResponseSchema,
   PublishStreamRequest,
 } from '../generated/grapevine/v1/messages_pb.ts';
 import { given } from '../given.ts';
+import { readDraft } from './message-fields.ts';
 
 const { acks: acksSchema, timeoutMs: timeoutSchema } = publishRequestSchema.shape;
 
 /** A decoded request to publish one message. */
 export interface Publication {
-  readonly draft: CheckedDraft;
+  readonly draft: Draft;
   /** Nodes that must have the message on disk, and the longest time in milliseconds to wait for them. */
   readonly acks: number;
   readonly timeoutMs: number;
@@ -56,27 +57,11 @@ export function readPublication({
   };
 }
 
-function readDraft({ topic, body, contentType, key, headers, idempotencyKey }: Draft): CheckedDraft {
-  const draft = {
-    topic: requireTopicName(topic),
-    body,
-    headers,
-    contentType: given(contentType),
-    key: given(key),
-    idempotencyKey: given(idempotencyKey),
-  };
-  return parseInput(draftSchema, draft, 'message');
-}
-
-/** How a message was stored, as clients receive it. The generated types accept it. */
-export type PublishedView = Required<Omit<PublishOutcome['results'][number], 'hlc' | 'seq'>> & {
-  readonly seq: bigint;
-  readonly consistencyToken: string;
-};
-
+/** Returns how a message was stored, as clients receive it. */
 export function publishedView(
   { id, origin, seq, heldBy, duplicate, idMayChange }: PublishOutcome['results'][number],
   consistencyToken: string,
-): PublishedView {
-  return { id, origin, seq: BigInt(seq), heldBy, duplicate, idMayChange, consistencyToken };
+): Published {
+  const $typeName = 'grapevine.v1.Published';
+  return { $typeName, id, origin, seq: BigInt(seq), heldBy, duplicate, idMayChange, consistencyToken };
 }

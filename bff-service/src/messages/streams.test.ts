@@ -100,7 +100,7 @@ test('a client that sends faster than the cluster stores is slowed down, and con
   outgoing.end();
   const responses = service.messages('gRPC').publishStream(outgoing)[Symbol.asyncIterator]();
   const first = responses.next();
-  await until(() => nodes.some(({ requests }) => requests.some(({ url }) => url === '/v1/messages')));
+  await until(() => nodes.some(({ requests }) => requests.some(({ url }) => url === '/v1/publishes')));
   assert.ok(outgoing.sent < count / 2, `${outgoing.sent} messages were accepted`);
   for (const node of nodes) node.failure = undefined;
   assert.equal((await first).value.result.case, 'published');

@@ -1,62 +1,50 @@
 import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
-import type { MessageStreamRequest } from '@grapevine/shared/cluster-client/cluster-client.ts';
-import { type MessageBatch, writeResponse } from '@grapevine/shared/contracts/message-batches.ts';
-import type { Message } from '@grapevine/shared/contracts/node-api.ts';
+import type { Message } from '@grapevine/shared/contracts/message.ts';
 import { requireTopicName } from '@grapevine/shared/contracts/topic-name.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { ProtobufWriter, prefixBytes } from '@grapevine/shared/protobuf-writer.ts';
-import type { SubscribeRequest } from '../generated/grapevine/v1/messages_pb.ts';
+import { withReadTimeout } from '@grapevine/shared/read-timeout.ts';
+import type { SubscribeRequest, SubscribeResponse } from '../generated/grapevine/v1/messages_pb.ts';
 import { readToken } from './list.ts';
+import { messageView } from './message-fields.ts';
 import type { StreamPorts } from './stream-ports.ts';
 
 /** A message, or a heartbeat without one. */
-export interface SubscribeEvent {
+interface SubscribeEvent {
   readonly message?: Message;
   readonly token: string;
 }
 
 /**
- * Returns messages as they arrive, those that arrive together in one list, and heartbeats with the last token while there are none. Throws
- * `UNAVAILABLE` when the service stops.
+ * Returns messages as they arrive, and heartbeats with the last token while there are none. Throws `UNAVAILABLE` when the service stops, and
+ * `SLOW_READER` if the client falls behind; `cut` closes its connection.
  */
-export function subscribe(
+export async function* subscribe(
   ports: StreamPorts,
   caller: Caller,
   request: SubscribeRequest,
-): AsyncGenerator<readonly SubscribeEvent[], void, undefined> {
-  return withHeartbeats(ports, caller, request, (stream) => ports.cluster.streamBatches(caller, stream));
-}
-
-/** Returns the same as encoded responses, with their prefixes. */
-export async function* subscribeEncoded(
-  ports: StreamPorts,
-  caller: Caller,
-  request: SubscribeRequest,
-): AsyncGenerator<Uint8Array, void, undefined> {
-  const follow: Follow<MessageBatch> = (stream) => ports.cluster.encodedStream(caller, stream);
-  for await (const batches of withHeartbeats(ports, caller, request, follow)) {
-    for (const batch of batches) yield 'messages' in batch ? batch.messages : encodedHeartbeat(batch.token);
+  cut: () => void,
+): AsyncGenerator<SubscribeResponse, void, undefined> {
+  const lists = withReadTimeout(withHeartbeats(ports, caller, request), { readTimeoutMs: ports.slowReaderMs, cut });
+  for await (const events of lists) {
+    for (const { message, token: consistencyToken } of events) {
+      yield { $typeName: 'grapevine.v1.SubscribeResponse', message: message && messageView(message), consistencyToken };
+    }
   }
 }
 
-interface Heartbeat {
-  readonly token: string;
-}
-type Follow<Event> = (request: MessageStreamRequest) => AsyncGenerator<readonly Event[], void, undefined>;
-
-async function* withHeartbeats<Event extends Heartbeat>(
+/** Returns the events that arrive together in one list, so that they share their timers. */
+async function* withHeartbeats(
   { cluster, closing, heartbeatMs }: StreamPorts,
   caller: Caller,
   request: SubscribeRequest,
-  follow: Follow<Event>,
-): AsyncGenerator<readonly (Event | Heartbeat)[], void, undefined> {
+): AsyncGenerator<readonly SubscribeEvent[], void, undefined> {
   const topic = request.topic === '' ? undefined : requireTopicName(request.topic);
   let token = readToken(request.since) ?? (await cluster.currentToken(caller.signal));
   let wake = (): void => {};
   const onTime = (): void => wake();
   const heartbeats = setInterval(onTime, heartbeatMs);
   closing.addEventListener('abort', onTime, { once: true });
-  const events = follow({ topic, since: token, newestPerKey: request.newestPerKey });
+  const events = cluster.streamBatches(caller, { topic, since: token, newestPerKey: request.newestPerKey });
   try {
     // The response begins with it, so that clients know that they are subscribed.
     yield [{ token }];
@@ -81,12 +69,6 @@ async function* withHeartbeats<Event extends Heartbeat>(
     closing.removeEventListener('abort', onTime);
     await events.return();
   }
-}
-
-function encodedHeartbeat(token: string): Uint8Array {
-  const writer = new ProtobufWriter(prefixBytes + 2 * token.length);
-  writeResponse(writer, undefined, token);
-  return writer.written;
 }
 
 function stopping(): GrapevineError {

@@ -10,7 +10,7 @@ import {
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { parseInput } from '@grapevine/shared/http/parse.ts';
 import { type JobSchema, Outcome, type Settlement, SettlementResult } from '../generated/grapevine/v1/queues_pb.ts';
-import { messageView } from '../messages/message-view.ts';
+import { messageView } from '../messages/message-fields.ts';
 
 /** Throws `INVALID_ARGUMENT` if no group can have this name. */
 export function groupOf(name: string): string {

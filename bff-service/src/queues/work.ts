@@ -33,7 +33,7 @@ export async function* work(
   const client = { ...caller, deadlineMs: undefined };
   const worker = { ...client, signal: AbortSignal.any(signals) };
   const credits = new Credits();
-  const incoming = new ReadAhead(listsOf(requests), {
+  const incoming = new ReadAhead(requests, {
     maxItems: limits.leasedJobs,
     maxSize: limits.leasedJobs,
     sizeOf: ({ settlements }) => settlements.length,
@@ -78,10 +78,6 @@ export async function* work(
   } finally {
     ended.abort();
   }
-}
-
-async function* listsOf(requests: AsyncIterable<WorkRequest>): AsyncGenerator<readonly WorkRequest[], void, undefined> {
-  for await (const request of requests) yield [request];
 }
 
 /** Returns how many of the waiting requests, from the first, fit into one call to the nodes. */

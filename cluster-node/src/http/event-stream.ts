@@ -1,7 +1,7 @@
 import type { ServerResponse } from 'node:http';
 import { decodeToken, encodeToken, type Vector } from '@grapevine/shared/contracts/consistency-token.ts';
 import { everyTopic, type TopicAccess } from '@grapevine/shared/identity/topic-access.ts';
-import { eventFormat, type StreamFormat, type StreamPart } from './stream-format.ts';
+import { cut, heartbeat, opening, type StreamPart } from './stream-format.ts';
 
 /** A reader's position in the logs: the vector of what it has received, and the token for it. */
 interface StreamPosition {
@@ -15,8 +15,8 @@ export interface StreamPage extends StreamPosition {
   readonly more: boolean;
 }
 
-/** What a stream contains: by default, the messages of all topics as events. */
-export type StreamContent = Partial<Pick<EventStream, 'topic' | 'access' | 'ofErasures' | 'newestPerKey' | 'format'>>;
+/** What a stream contains: by default, the messages of all topics. */
+export type StreamContent = Partial<Pick<EventStream, 'topic' | 'access' | 'ofErasures' | 'newestPerKey'>>;
 
 /** Number of unsent bytes after which a reader gets nothing more until it has caught up. */
 const maxUnsentBytes = 1024 * 1024;
@@ -33,7 +33,6 @@ export class EventStream {
   readonly ofErasures: boolean;
   /** Whether it reports only messages that are the newest of their key. */
   readonly newestPerKey: boolean;
-  readonly format: StreamFormat;
   readonly #response: ServerResponse;
   #position: StreamPosition;
   /** There may be messages after the position. */
@@ -43,23 +42,22 @@ export class EventStream {
 
   constructor(
     response: ServerResponse,
-    { topic, access = everyTopic, ofErasures = false, newestPerKey = false, format = eventFormat }: StreamContent,
+    { topic, access = everyTopic, ofErasures = false, newestPerKey = false }: StreamContent,
     since: Vector,
   ) {
     this.topic = topic;
     this.access = access;
     this.ofErasures = ofErasures;
     this.newestPerKey = newestPerKey;
-    this.format = format;
     this.#response = response;
     this.#position = { vector: since, token: encodeToken(since) };
     response.writeHead(200, {
-      'content-type': format.contentType,
+      'content-type': 'text/event-stream',
       'cache-control': 'no-store',
       // Keeps proxies from buffering events. The header comes from nginx, and other proxies support it too.
       'x-accel-buffering': 'no',
     });
-    response.write(format.opening(this.#position.token));
+    response.write(opening(this.#position.token));
   }
 
   get vector(): Vector {
@@ -110,9 +108,9 @@ export class EventStream {
       // The reader has not even read the event that ends the stream.
       this.#response.destroy();
     } else if (!this.#full) {
-      this.#response.write(this.format.heartbeat(this.token));
+      this.#response.write(heartbeat);
     } else if (++this.#fullBeats >= maxFullBeats) {
-      this.#response.end(this.format.cut);
+      this.#response.end(cut);
     }
   }
 

@@ -8,6 +8,7 @@ import { DataDamage } from '../store/damage.ts';
 import { type ReadableViews, readableViews } from '../views/readable-views.ts';
 import type { CompleteEntry, StoredEntry } from '../views/stored-entry.ts';
 import { EventStream, type StreamContent, type StreamPage } from './event-stream.ts';
+import { erasureParts, messageParts } from './stream-format.ts';
 
 /** Maximum number of open streams. Each may buffer about 1 MiB of unsent events, and every commit wakes all of them. */
 const maxStreams = 1_000;
@@ -94,7 +95,7 @@ export class StreamHub {
     const ready = [...this.#streams].filter((stream) => stream.isReady && !this.#fetching.has(stream));
     const items = Math.max(minPageItems, Math.min(maxPageItems, Math.floor(roundItems / ready.length)));
     for (const stream of ready) {
-      const key = `${stream.token} ${stream.topic ?? ''} ${stream.access.key} ${stream.ofErasures} ${stream.newestPerKey} ${stream.format.contentType}`;
+      const key = `${stream.token} ${stream.topic ?? ''} ${stream.access.key} ${stream.ofErasures} ${stream.newestPerKey}`;
       const page = pages.get(key) ?? this.#tryRead(stream, items);
       if (page === undefined) continue;
       pages.set(key, page);
@@ -150,7 +151,7 @@ export class StreamHub {
       }
       complete.push(ready);
     }
-    const parts = stream.format.partsOf(complete, since);
+    const parts = messageParts(complete, since);
     if (next === undefined) return { parts, vector: found.vector, token: encodeToken(found.vector), more: found.more };
     const last = parts.at(-1);
     if (last !== undefined) return { parts, vector: decodeToken(last.token), token: last.token, more: true };
@@ -159,22 +160,11 @@ export class StreamHub {
   }
 }
 
-/**
- * Reads the next erasures. All events of a page are sent together. Only the last one has the position after them, so a reader that loses some
- * gets all of them again.
- */
-function readErasures(
-  views: ReadableViews,
-  { vector: since, token: start }: EventStream,
-  topics: Set<string>,
-  items: number,
-): StreamPage {
-  // Nobody can read the topic of these records, so this finds no messages, only how far one page reaches.
-  const { vector, more } = views.since(since, new Set([erasuresTopic]), items);
+/** Reads the next erasures of a stream. */
+function readErasures(views: ReadableViews, stream: EventStream, topics: Set<string>, items: number): StreamPage {
+  // No reader has access to the topic of these records, so this finds no messages, only how far one page reaches.
+  const { vector, more } = views.since(stream.vector, new Set([erasuresTopic]), items);
   const token = encodeToken(vector);
-  const erased = views.erasures(since, vector, topics);
-  const content = erased
-    .map((one, i) => `event: erased\nid: ${i < erased.length - 1 ? start : token}\ndata: ${JSON.stringify(one)}\n\n`)
-    .join('');
-  return { parts: content === '' ? [] : [{ content, token }], vector, token, more };
+  const erased = views.erasures(stream.vector, vector, topics);
+  return { parts: erasureParts(erased, stream.token, token), vector, token, more };
 }

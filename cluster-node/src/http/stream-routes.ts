@@ -1,4 +1,3 @@
-import { batchesType } from '@grapevine/shared/contracts/message-batches.ts';
 import { requireTopicName } from '@grapevine/shared/contracts/topic-name.ts';
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import { Router } from 'express';
@@ -8,7 +7,6 @@ import { allow, identityOf } from './authorize.ts';
 import { awaitPlace, resumeVector } from './consistency.ts';
 import { flagParameter, parseQuery, textParameter } from './query.ts';
 import { resource } from './routing.ts';
-import { batchFormat, eventFormat } from './stream-format.ts';
 import type { StreamHub } from './stream-hub.ts';
 
 const streamQuery = z.strictObject({
@@ -30,9 +28,7 @@ export function streamRoutes(service: NodeService, hub: StreamHub): Router {
         const from = (await resumeVector(service, since)) ?? service.views.vector();
         const access = topicAccess(identityOf(request), 'messages:read');
         if (newestPerKey) await awaitPlace(service, from);
-        const wantsBatches = !erasures && request.headers.accept?.includes(batchesType) === true;
-        const format = wantsBatches ? batchFormat : eventFormat;
-        hub.open(response, { topic: name, access, ofErasures: erasures, newestPerKey, format }, from);
+        hub.open(response, { topic: name, access, ofErasures: erasures, newestPerKey }, from);
         // A stream never ends by itself, but a response to HEAD must end.
         if (request.method === 'HEAD') response.end();
       },

@@ -1,4 +1,5 @@
 import type { Readable } from 'node:stream';
+import type { Logger } from 'pino';
 import type { z } from 'zod';
 import type { Clock } from '../clock.ts';
 import { identityHeader, watermarksHeader } from '../contracts/headers.ts';
@@ -37,6 +38,8 @@ const retryAfterMs = 250;
 const defaultWaitMs = 1_000;
 /** Timeout for fetching the membership in milliseconds: a slower node should not get calls anyway. */
 const membersTimeoutMs = 1_000;
+/** Shortest time between two log lines about invalid events, in milliseconds: every stream may meet one ten times a second. */
+const invalidEventsLogMs = 10_000;
 
 /**
  * Receives the outcome of every attempt at a node, except for long polls that succeeded: `failed` is the node's fault, `refused` the
@@ -63,6 +66,7 @@ export interface CallsOptions {
   readonly requestTimeoutMs: number;
   /** For metrics. */
   readonly onAttempt?: CallObserver;
+  readonly logger?: Logger | undefined;
 }
 
 export interface Call {
@@ -101,15 +105,6 @@ export interface Call {
   readonly endsIfHung?: boolean;
 }
 
-/** What to request from a stream. */
-export type StreamCall = Pick<Call, 'path' | 'headers'>;
-
-/** An open stream. */
-export interface OpenStream {
-  readonly type: string;
-  readonly body: Readable;
-}
-
 export interface CallResponse<Body> {
   /** Base URL of the node that responded. */
   readonly node: string;
@@ -129,6 +124,7 @@ export class ClusterCalls {
   readonly self: Caller;
   readonly #options: CallsOptions;
   readonly #directory: NodeDirectory;
+  #invalidEventLoggedMs = Number.NEGATIVE_INFINITY;
 
   constructor(options: CallsOptions) {
     this.#options = options;
@@ -167,12 +163,12 @@ export class ClusterCalls {
    * Opens a stream at a node that is not in `avoid`, and adds the node to `avoid`. Does not retry, because readers of streams must be
    * able to change to another node at any time anyway. Throws `NodeFailure` or the node's error.
    */
-  async open(caller: Caller, call: StreamCall, avoid: Set<string>, signal: AbortSignal): Promise<OpenStream> {
+  async open(caller: Caller, path: string, avoid: Set<string>, signal: AbortSignal): Promise<Readable> {
     await this.#directory.ready();
     const channel = this.#directory.choose(avoid);
     if (channel === undefined) throw new NodeFailure('refused', 'there are no further nodes');
     avoid.add(channel.url);
-    return this.#open(channel, caller, call, signal);
+    return this.#open(channel, caller, path, signal);
   }
 
   /** Like `open`, but only at the node `nodeName`. */
@@ -180,19 +176,24 @@ export class ClusterCalls {
     await this.#directory.ready();
     const channel = await this.#choose({ method: 'GET', path, node: nodeName }, new Set());
     if (channel === undefined) throw new NodeFailure('refused', `there is no node called ${nodeName}`);
-    return (await this.#open(channel, caller, { path }, signal)).body;
+    return this.#open(channel, caller, path, signal);
   }
 
-  async #open(channel: NodeChannel, caller: Caller, call: StreamCall, signal: AbortSignal): Promise<OpenStream> {
+  async #open(channel: NodeChannel, caller: Caller, path: string, signal: AbortSignal): Promise<Readable> {
     try {
-      const sent = { ...this.#headers(caller), ...call.headers };
-      const { statusCode, headers, body } = await channel.open(call.path, sent, signal);
-      if (statusCode === 200) return { type: String(headers['content-type']), body };
+      const { statusCode, headers, body } = await channel.open(path, this.#headers(caller), signal);
+      if (statusCode === 200) return body;
       throw refusalOf({ status: statusCode, headers, body: await body.json().catch(() => undefined) });
     } catch (error) {
       this.#blame(channel, error);
       throw error;
     }
+  }
+
+  logInvalidEvent(error: Error): void {
+    if (this.clock.monotonicMs() - this.#invalidEventLoggedMs < invalidEventsLogMs) return;
+    this.#invalidEventLoggedMs = this.clock.monotonicMs();
+    this.#options.logger?.warn({ problem: error.message }, 'A node sent an invalid event; reconnecting');
   }
 
   /** Whether there are nodes that are not in `asked`, which contains base URLs. */

@@ -1,6 +1,7 @@
 /** Starts cluster clients with in-memory nodes or with scripted, possibly faulty servers. */
 import { createServer, type RequestListener } from 'node:http';
 import { type FakeCluster, startFakeCluster } from '@grapevine/test/fixtures/fake-node.ts';
+import type { Logger } from 'pino';
 import { type Clock, systemClock } from '../clock.ts';
 import type { Member } from '../contracts/node-api.ts';
 import { type ListeningServer, listen } from '../http/listen.ts';
@@ -40,6 +41,7 @@ export function clientFor(
   requestTimeoutMs = 10_000,
   onAttempt: CallObserver = () => {},
   clock: Clock = systemClock,
+  logger?: Logger,
 ): ClusterClient {
   return new ClusterClient({
     name: 'test',
@@ -49,6 +51,7 @@ export function clientFor(
     random: new SeededRandom(1),
     requestTimeoutMs,
     onAttempt,
+    logger,
   });
 }
 

@@ -4,7 +4,6 @@ import { readingPlace, splitCursor } from '../contracts/cursor.ts';
 import { type ForgetRequest, type ForgetResponse, forgetResponseSchema } from '../contracts/forget.ts';
 import { watermarksHeader } from '../contracts/headers.ts';
 import { limits } from '../contracts/limits.ts';
-import type { MessageBatch } from '../contracts/message-batches.ts';
 import {
   type SchemaInfo,
   type SchemaResponse,
@@ -58,7 +57,6 @@ import { type Call, type CallResponse, type CallsOptions, ClusterCalls } from '.
 import {
   currentToken,
   type ErasureEvent,
-  followBatches,
   followErasures,
   followMessages,
   type MessageEvent,
@@ -178,9 +176,7 @@ export class ClusterClient implements Stoppable {
         repeatable,
         // A publish with one ack does not wait for other nodes.
         waitsMs: acks > 1 ? (timeoutMs ?? 5_000) : 0,
-        ...(acks > 1 && timeoutMs !== undefined
-          ? {}
-          : { group: `${acks} ${firstKey === undefined ? '' : 'with keys'}` }),
+        group: `${acks} ${acks > 1 ? timeoutMs : ''} ${firstKey === undefined ? '' : 'with keys'}`,
       }),
       request.messages.map(({ topic }) => topic),
     );
@@ -408,14 +404,6 @@ export class ClusterClient implements Stoppable {
     { newestPerKey = false, ...request }: MessageStreamRequest,
   ): AsyncGenerator<readonly MessageEvent[], void, undefined> {
     return followMessages(this.#calls, caller, request, newestPerKey);
-  }
-
-  /** Returns the same messages as `stream`, encoded for the clients of the API for services. */
-  encodedStream(
-    caller: Caller,
-    { newestPerKey = false, ...request }: MessageStreamRequest,
-  ): AsyncGenerator<readonly MessageBatch[], void, undefined> {
-    return followBatches(this.#calls, caller, request, newestPerKey);
   }
 
   /** Returns a token that covers everything that a live node has, to start a stream from. */

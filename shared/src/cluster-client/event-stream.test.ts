@@ -55,6 +55,6 @@ test('rejects an endless event, in one line or in many', async () => {
     const bytes = new TextEncoder().encode(chunk.repeat(100_000 / chunk.length));
     for (;;) yield bytes;
   }
-  await assert.rejects(Array.fromAsync(parseEventStream(endless('x'))), RangeError);
+  await assert.rejects(Array.fromAsync(parseEventStream(endless('data: '))), RangeError);
   await assert.rejects(Array.fromAsync(parseEventStream(endless(`data: ${'x'.repeat(999)}\n`))), RangeError);
 });

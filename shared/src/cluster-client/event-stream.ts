@@ -1,3 +1,6 @@
+import { StringDecoder } from 'node:string_decoder';
+import { createParser } from 'eventsource-parser';
+
 /** One event of a `text/event-stream` (WHATWG HTML, section 9.2). */
 export interface ServerSentEvent {
   /** `message` if the stream has no `event` field. */
@@ -21,81 +24,26 @@ export async function* parseEventStream(chunks: AsyncIterable<Uint8Array>): Asyn
   for await (const events of eventBatches(chunks)) yield* events;
 }
 
-/** Returns the same events, but those of each chunk together: waiting for each one would take longer than reading it. */
+/** Like `parseEventStream`, but returns the events of each chunk together: waiting for each one would take longer than reading it. */
 export async function* eventBatches(
   chunks: AsyncIterable<Uint8Array>,
 ): AsyncGenerator<readonly ServerSentEvent[], void> {
-  const decoder = new TextDecoder();
-  const lines = new LineBuffer();
-  let fields = emptyFields();
-  let id = '';
+  const decoder = new StringDecoder();
+  const events: ServerSentEvent[] = [];
+  let lastId = '';
+  const parser = createParser({
+    maxBufferSize: maxPending,
+    onId: (id) => {
+      lastId = id;
+    },
+    onEvent: ({ event = 'message', data }) => events.push({ event, data, id: lastId }),
+    onError: ({ type }) => {
+      // The standard says to ignore the other errors, such as unknown fields.
+      if (type === 'max-buffer-size-exceeded') throw new RangeError(`an event of more than ${maxPending} characters`);
+    },
+  });
   for await (const chunk of chunks) {
-    const events: ServerSentEvent[] = [];
-    for (const line of lines.add(decoder.decode(chunk, { stream: true }))) {
-      if (line !== '') {
-        id = readField(line, fields) ?? id;
-        continue;
-      }
-      if (fields.data.length > 0) events.push({ event: fields.event, data: textOf(fields.data), id });
-      fields = emptyFields();
-    }
-    if (events.length > 0) yield events;
-    if (lines.pending + fields.length > maxPending)
-      throw new RangeError(`an event of more than ${maxPending} characters`);
+    parser.feed(decoder.write(chunk));
+    if (events.length > 0) yield events.splice(0);
   }
-}
-
-/** Splits text into lines that end in CR, LF or both. */
-class LineBuffer {
-  #rest = '';
-  /** Whether the last chunk ended with a carriage return, which may be the first half of a line end. */
-  #heldReturn = false;
-
-  /** Characters of the incomplete line. */
-  get pending(): number {
-    return this.#rest.length;
-  }
-
-  /** Adds `text` and returns the lines that are now complete. */
-  add(text: string): readonly string[] {
-    // Without a new line end, `#rest` is not searched again; otherwise, a long line would be scanned once per chunk.
-    if (!this.#heldReturn && !/[\r\n]/.test(text)) {
-      this.#rest += text;
-      return [];
-    }
-    const all = this.#rest + text;
-    // Nodes send none, and the expression takes much longer.
-    const lines = all.includes('\r') ? all.split(/\r\n|\n|\r(?!$)/) : all.split('\n');
-    this.#rest = lines.pop() ?? '';
-    this.#heldReturn = this.#rest.endsWith('\r');
-    return lines;
-  }
-}
-
-interface Fields {
-  event: string;
-  readonly data: string[];
-  /** Characters of `data`, including line ends. */
-  length: number;
-}
-
-function textOf(data: readonly string[]): string {
-  return data.length === 1 ? (data[0] ?? '') : data.join('\n');
-}
-
-function emptyFields(): Fields {
-  return { event: 'message', data: [], length: 0 };
-}
-
-/** Adds one line to `fields`. Returns the id if the line contains one. */
-function readField(line: string, fields: Fields): string | undefined {
-  const colon = line.indexOf(':');
-  const name = colon === -1 ? line : line.slice(0, colon);
-  const value = colon === -1 ? '' : line.slice(line[colon + 1] === ' ' ? colon + 2 : colon + 1);
-  if (name === 'event') fields.event = value;
-  if (name === 'data') {
-    fields.data.push(value);
-    fields.length += value.length + 1;
-  }
-  return name === 'id' && !value.includes('\0') ? value : undefined;
 }

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
-import type { MessageBatch } from '../contracts/message-batches.ts';
+import { pino } from 'pino';
+import { systemClock } from '../clock.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
 import { ada, clientFor, startClient, startScriptedNode } from './cluster-client.fixture.ts';
 import type { ClusterClient } from './cluster-client.ts';
@@ -136,27 +137,21 @@ test('an invalid event ends the connection, but not the stream', async () => {
   await client.stop();
 });
 
-test('encoded messages are the same from nodes of an earlier release, which send events', async () => {
-  await using under = await startClient(1);
-  await publish(under.client, 'one', 'two');
-  const request = { since: 'AQAA' };
-  const first = async <Item>(stream: AsyncGenerator<readonly Item[], void>): Promise<readonly Item[]> => {
-    const { value = [] } = await stream.next();
-    await stream.return(undefined);
-    return value;
-  };
-  const events = await first(under.client.streamBatches(ada, request));
-  assert.equal(events.length, 2);
-  await using earlier = await startScriptedNode((_request, response) => {
-    const lines = events.map(({ message, token }) => `id: ${token}\ndata: ${JSON.stringify(message)}\n\n`);
-    response.writeHead(200, { 'content-type': 'text/event-stream' }).write(lines.join(''));
+test('invalid events are logged, but not for every reconnection', async () => {
+  await using odd = await startScriptedNode((_request, response) => {
+    response.writeHead(200, { 'content-type': 'text/event-stream' }).write('id: AQAA\ndata: {"not":"a message"}\n\n');
   });
-  const client = clientFor([earlier.url]);
-  const batches = await first(client.encodedStream(ada, request));
-  assert.deepEqual(batches.map(textOf), (await first(under.client.encodedStream(ada, request))).map(textOf));
+  const lines: string[] = [];
+  const logger = pino({}, { write: (line) => lines.push(line) });
+  const client = clientFor([odd.url], 10_000, () => {}, systemClock, logger);
+  const stream = client.stream(ada, { since: 'AQAA' });
+  const waiting = stream.next();
+  await until(() => odd.asked.length >= 3);
+  await stream.return(undefined);
+  await waiting;
   await client.stop();
+  assert.deepEqual(
+    lines.map((line) => JSON.parse(line).msg),
+    ['A node sent an invalid event; reconnecting'],
+  );
 });
-
-function textOf({ token, messages }: MessageBatch): string {
-  return `${token} ${Buffer.from(messages).toString('latin1')}`;
-}

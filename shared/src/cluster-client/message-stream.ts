@@ -1,19 +1,13 @@
 import type { Readable } from 'node:stream';
-import { isMessage } from '../contracts/are-messages.ts';
-import { batchesIn, batchesType, type MessageBatch, writeResponse } from '../contracts/message-batches.ts';
-import {
-  type ErasedMessage,
-  erasedMessageSchema,
-  type Message,
-  messageSchema,
-  rootResponseSchema,
-  tokenSchema,
-} from '../contracts/node-api.ts';
+import { ZodError } from 'zod';
+import { type Backoff, jitteredBackoffMs } from '../backoff.ts';
+import { compiledIfBusy } from '../compiled-schema.ts';
+import { tokenSchema } from '../contracts/identifiers.ts';
+import { type Message, messageSchema } from '../contracts/message.ts';
+import { type ErasedMessage, erasedMessageSchema, rootResponseSchema } from '../contracts/node-api.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
-import { hlcHexMs } from '../log/hlc.ts';
-import { ProtobufWriter } from '../protobuf-writer.ts';
 import type { Caller } from './caller.ts';
-import type { ClusterCalls, OpenStream, StreamCall } from './cluster-calls.ts';
+import type { ClusterCalls } from './cluster-calls.ts';
 import { eventBatches } from './event-stream.ts';
 import { NodeFailure } from './node-failure.ts';
 import { pause } from './pause.ts';
@@ -33,21 +27,21 @@ export interface ErasureEvent extends ErasedMessage {
 
 /** One kind of events that nodes send. */
 interface Feed<Event extends { readonly token: string }> {
+  /** The `event` field of its events. */
+  readonly name: string;
   readonly query: Readonly<Record<string, string>>;
-  readonly headers?: Readonly<Record<string, string>>;
-  /** Returns the events that arrived together. */
-  readonly read: (stream: OpenStream) => AsyncGenerator<readonly Event[], void>;
+  readonly decode: (token: string, data: unknown) => Event;
 }
-const newest = { newestPerKey: 'true' };
-const messages: Feed<MessageEvent> = { query: {}, read: ({ body }) => readMessages(body) };
-const batches: Feed<MessageBatch> = {
+const messages: Feed<MessageEvent> = {
+  name: 'message',
   query: {},
-  headers: { accept: `${batchesType}, text/event-stream` },
-  read: readBatches,
+  decode: (token, data) => ({ token, message: compiledIfBusy(messageSchema).parse(data) }),
 };
+const newestMessages: Feed<MessageEvent> = { ...messages, query: { newestPerKey: 'true' } };
 const erasures: Feed<ErasureEvent> = {
+  name: 'erased',
   query: { erasures: 'true' },
-  read: ({ body }) => eventsIn(body, 'erased', (token, data) => ({ token, ...erasedMessageSchema.parse(data) })),
+  decode: (token, data) => ({ token, ...erasedMessageSchema.parse(data) }),
 };
 
 export interface StreamRequest {
@@ -57,11 +51,8 @@ export interface StreamRequest {
   readonly since?: string | undefined;
 }
 
-/** Length of a short message, as a first guess. */
-const usualMessageBytes = 1_024;
-/** Pause in milliseconds after every node failed. Without it, all streams of a process would reconnect at the same moment. */
-const firstPauseMs = 100;
-const longestPauseMs = 2_000;
+/** The pause after every node failed. Without it, all streams of a process would reconnect at the same moment. */
+const reconnects: Backoff = { firstMs: 100, maxMs: 2_000 };
 
 /**
  * Returns messages after `since`, those that arrived together in one list. If a node's stream ends, breaks or sends no more data, continues
@@ -75,17 +66,7 @@ export function followMessages(
   request: StreamRequest,
   newestPerKey = false,
 ): AsyncGenerator<readonly MessageEvent[], void, undefined> {
-  return followFeed(calls, caller, request, newestPerKey ? { ...messages, query: newest } : messages);
-}
-
-/** Returns the same messages as `followMessages`, encoded for the clients of the API for services. */
-export function followBatches(
-  calls: ClusterCalls,
-  caller: Caller,
-  request: StreamRequest,
-  newestPerKey = false,
-): AsyncGenerator<readonly MessageBatch[], void, undefined> {
-  return followFeed(calls, caller, request, newestPerKey ? { ...batches, query: newest } : batches);
+  return followFeed(calls, caller, request, newestPerKey ? newestMessages : messages);
 }
 
 /** Returns erasures after `since`, like `followMessages`. */
@@ -145,15 +126,14 @@ async function* follow<Event extends { readonly token: string }>(
   try {
     let since = request.since ?? (await currentToken(calls, signal));
     while (!signal.aborted) {
-      const call = { path: streamPath(request.topic, since, feed.query), headers: feed.headers ?? {} };
-      const stream = await openSomewhere(calls, caller, call, signal);
+      const body = await openSomewhere(calls, caller, streamPath(request.topic, since, feed.query), signal);
       const before = since;
-      for await (const events of feed.read(stream)) {
+      for await (const events of eventsIn(calls, body, feed)) {
         since = events.at(-1)?.token ?? since;
         yield events;
       }
       // Prevents a tight loop if a node ends every stream immediately.
-      if (since === before) await pause(firstPauseMs, signal);
+      if (since === before) await pause(reconnects.firstMs, signal);
     }
   } catch (error) {
     if (!signal.aborted) throw error;
@@ -174,15 +154,16 @@ export async function currentToken(calls: ClusterCalls, signal: AbortSignal | un
 export async function openSomewhere(
   calls: ClusterCalls,
   caller: Caller,
-  call: StreamCall,
+  path: string,
   signal: AbortSignal,
-): Promise<OpenStream> {
+): Promise<Readable> {
   const deadline = calls.clock.monotonicMs() + calls.requestTimeoutMs;
-  let tried = new Set<string>();
-  for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(pauseMs * 2, longestPauseMs)) {
+  for (let round = 0; ; round++) {
+    const tried = new Set<string>();
+    const pauseMs = jitteredBackoffMs(reconnects, round, calls.random);
     do {
       try {
-        return await calls.open(caller, call, tried, signal);
+        return await calls.open(caller, path, tried, signal);
       } catch (error) {
         if (!(error instanceof NodeFailure || error instanceof GrapevineError)) throw error;
         if (!mayRetryElsewhere(error, true) || calls.clock.monotonicMs() + pauseMs > deadline) {
@@ -190,56 +171,30 @@ export async function openSomewhere(
         }
       }
     } while (calls.hasOthers(tried));
-    tried = new Set();
-    await pause(pauseMs * (0.5 + calls.random.float() / 2), signal);
+    await pause(pauseMs, signal);
   }
 }
 
-/** Returns the messages of one connection. Ends without an error if the connection breaks, because the caller then opens the next one. */
-export function readMessages(body: Readable): AsyncGenerator<readonly MessageEvent[], void> {
-  return eventsIn(body, 'message', (token, data) => ({
-    token,
-    // The slower schema reports what is wrong.
-    message: isMessage(data) ? data : messageSchema.parse(data),
-  }));
+/** Returns the messages of one connection, like `eventsIn`. */
+export function readMessages(calls: ClusterCalls, body: Readable): AsyncGenerator<readonly MessageEvent[], void> {
+  return eventsIn(calls, body, messages);
 }
 
-async function* readBatches({ type, body }: OpenStream): AsyncGenerator<readonly MessageBatch[], void> {
-  if (type !== batchesType) {
-    // A node of an earlier release.
-    for await (const events of readMessages(body)) yield events.length === 0 ? [] : [batchOf(events)];
-    return;
-  }
-  try {
-    yield* batchesIn(body);
-  } catch {
-    // As in `eventsIn`.
-  } finally {
-    body.destroy();
-  }
-}
-
-function batchOf(events: readonly MessageEvent[]): MessageBatch {
-  const writer = new ProtobufWriter(events.length * usualMessageBytes);
-  for (const { message, token } of events) {
-    writeResponse(writer, { ...message, createdMs: hlcHexMs(message.hlc) }, token);
-  }
-  return { token: events.at(-1)?.token ?? '', messages: writer.written };
-}
-
-async function* eventsIn<Event>(
+/** Returns the events of one connection. Ends if the connection breaks or an event is invalid, so that the caller opens the next one. */
+async function* eventsIn<Event extends { readonly token: string }>(
+  calls: ClusterCalls,
   body: Readable,
-  name: string,
-  decode: (token: string, data: unknown) => Event,
+  { name, decode }: Feed<Event>,
 ): AsyncGenerator<readonly Event[], void> {
   try {
     for await (const batch of eventBatches(body)) {
       yield batch
         .filter(({ event }) => event === name)
-        .map(({ id, data }) => decode(tokenSchema.parse(id), JSON.parse(data)));
+        .map(({ id, data }) => decode(compiledIfBusy(tokenSchema).parse(id), JSON.parse(data)));
     }
-  } catch {
-    // After a broken connection or an invalid event, the caller continues at another node.
+  } catch (error) {
+    const isInvalid = error instanceof RangeError || error instanceof SyntaxError || error instanceof ZodError;
+    if (isInvalid) calls.logInvalidEvent(error);
   } finally {
     body.destroy();
   }

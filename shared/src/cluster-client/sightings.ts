@@ -76,7 +76,7 @@ async function watchNode({ calls, caller, node, topic, take }: NodeWatch, signal
       const query = new URLSearchParams({ topic, ...(since === undefined ? {} : { since }) });
       const body = await calls.openAt(caller, node, `/v1/stream?${query.toString()}`, signal);
       if (since === undefined) take(node, null);
-      for await (const events of readMessages(body)) {
+      for await (const events of readMessages(calls, body)) {
         since = events.at(-1)?.token ?? since;
         for (const { message } of events) take(node, message.id);
       }

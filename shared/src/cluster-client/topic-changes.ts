@@ -114,7 +114,7 @@ export class TopicChanges implements Stoppable {
       }, this.#unusedMs);
       const either = AbortSignal.any([signal, unused.signal]);
       try {
-        const { body } = await openSomewhere(this.#calls, this.#caller, { path: '/v1/changes' }, either);
+        const body = await openSomewhere(this.#calls, this.#caller, '/v1/changes', either);
         await this.#read(body);
       } catch (error) {
         if (!(error instanceof GrapevineError) && !either.aborted) throw error;

@@ -1,11 +1,10 @@
 /** The part of the node API for work queues. */
 import { z } from 'zod';
 import { isInternalTopic } from '../log/internal-topics.ts';
-import { isMessage } from './are-messages.ts';
 import { boundedList } from './bounded-list.ts';
 import { expected } from './expected.ts';
 import { limits } from './limits.ts';
-import { type Message, messageSchema } from './node-api.ts';
+import { messageSchema } from './node-api.ts';
 import { topicNameSchema } from './topic-name.ts';
 
 const maxCount = Number.MAX_SAFE_INTEGER;
@@ -45,7 +44,7 @@ export const abandonRequestSchema = z.strictObject({ calls: boundedList(leaseCal
 
 export const jobSchema = z.object({
   /** The first check is faster, and the schema names what is wrong. */
-  message: z.custom<Message>(isMessage).or(messageSchema),
+  message: messageSchema,
   receipt: receiptSchema,
   /** Increases with every delivery of the group. A resource that remembers the highest one can refuse earlier workers. */
   fencingToken: z.string(),
