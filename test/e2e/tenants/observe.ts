@@ -51,14 +51,24 @@ export async function observe({
   const different = ['date', 'x-request-id', 'ratelimit', 'grapevine-consistency'];
   const observations: Observation[] = [];
   for (const [path, init = {}] of readOnly ? reads : [...reads, ...writes]) {
+    const startedMs = performance.now();
     const response = await fetch(path, {
       ...init,
       headers: { ...init.headers, authorization: `Bearer ${token}` },
       cache: 'no-store',
     });
+    // On a busy machine, a response ages while its own request waits.
+    const age = Number(response.headers.get('age'));
+    const ownAge = Math.min(age, Math.floor((performance.now() - startedMs) / 1_000));
+    const withoutOwnAge = (line: string): string =>
+      line
+        .replace(/^age: .*/, `age: ${age - ownAge}`)
+        .replace(/; ttl=(-?\d+)/, (_, ttl) => `; ttl=${Number(ttl) + ownAge}`);
     const neutral = (text: string): string =>
       text.replaceAll(segment, 'TOPIC').replaceAll(topic, 'TOPIC').replaceAll(id, 'ID');
-    const headers = [...response.headers].filter(([name]) => !different.includes(name)).map((pair) => pair.join(': '));
+    const headers = [...response.headers]
+      .filter(([name]) => !different.includes(name))
+      .map((pair) => withoutOwnAge(pair.join(': ')));
     const body = neutral(await response.text()).replaceAll(/"(token|requestId|instance)":"[^"]*"/g, '');
     observations.push([neutral(`${init.method ?? 'GET'} ${path}`), response.status, headers.map(neutral), body]);
   }

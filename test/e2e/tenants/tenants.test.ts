@@ -18,6 +18,13 @@ let browser: Browser;
 let cluster: Cluster;
 let dataDir: string;
 
+/**
+ * A cache computes the age of a response from its `Date`, which has whole seconds, so a response that arrives just after the turn of a second
+ * is one second old. With a clock that is behind those dates, only the time since the request counts (RFC 9111 section 4.2.3).
+ */
+const setClockBack = 'const trueNow = Date.now; Date.now = () => trueNow() - 3_000;';
+const environment = { NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(setClockBack)}` };
+
 interface Team {
   readonly name: string;
   readonly page: Page;
@@ -69,7 +76,7 @@ async function publish({ token, topic, body }: Draft): Promise<string> {
 
 before(async () => {
   dataDir = resources.use(await temporaryFolder()).path;
-  cluster = resources.adopt(await startCluster({ dataDir, single: true }), stopCluster);
+  cluster = resources.adopt(await startCluster({ dataDir, single: true, environment }), stopCluster);
   browser = resources.adopt(await startBrowser(), (one) => one.close());
   teams = [await openApp('team-a'), await openApp('team-b')];
 });
