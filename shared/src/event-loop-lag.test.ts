@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
+import { syncBuiltinESMExports } from 'node:module';
+import perfHooks from 'node:perf_hooks';
 import { test } from 'node:test';
-import { setTimeout as delay, setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { createMetrics } from './metrics.ts';
 
 const blockedMs = 50;
@@ -23,10 +25,18 @@ test('a blocked event loop is visible in the metrics', async () => {
   assert.ok(blocked.max >= blockedMs, `max is ${blocked.max} ms`);
 });
 
-test('measuring does not wake up an idle process', async () => {
+test('measuring does not wake up an idle process', (t) => {
+  const monitor = t.mock.method(perfHooks, 'monitorEventLoopDelay');
+  const interval = t.mock.method(globalThis, 'setInterval');
+  syncBuiltinESMExports();
   createMetrics('test', 'test');
-  const before = process.resourceUsage().voluntaryContextSwitches;
-  await delay(1_000);
-  // With a timer every 10 ms there were 100.
-  assert.ok(process.resourceUsage().voluntaryContextSwitches - before < 50);
+  t.mock.restoreAll();
+  syncBuiltinESMExports();
+  assert.equal(interval.mock.callCount(), 0);
+  assert.equal(monitor.mock.callCount(), 2, 'one monitor of prom-client, and ours');
+  for (const call of monitor.mock.calls) {
+    // Unless it samples in each iteration, a monitor has a timer that runs every `resolution` milliseconds.
+    const { samplePerIteration = false, resolution = 10 } = call.arguments[0] ?? {};
+    assert.ok(samplePerIteration || resolution > 3_600_000, `a timer runs every ${resolution} ms`);
+  }
 });
