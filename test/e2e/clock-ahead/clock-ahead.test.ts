@@ -42,12 +42,15 @@ test('after one start with the clock far ahead, new messages have the right date
     for (let count = 0; count < 6; count++) await client.publish({ topic, body: `${body} ${count}` });
     await untilRootsEqual(nodeApis(cluster));
   };
-  const wrong = resources.adopt(await startCluster({ dataDir, nodes: 2, environment: ahead }), stopCluster);
+  const wrong = resources.adopt(
+    await startCluster({ dataDir, nodes: 2, single: true, environment: ahead }),
+    stopCluster,
+  );
   const client = new WebClient(wrong.gateway, wrong.tokens.web);
   for (let count = 0; count < 6; count++) await client.publish({ topic, body: `wrong ${count}` });
   await wrong.stop();
 
-  const right = resources.adopt(await startCluster({ dataDir, nodes: 2 }), stopCluster);
+  const right = resources.adopt(await startCluster({ dataDir, nodes: 2, single: true }), stopCluster);
   await publishAtAll(right, 'right');
   for (const node of nodeApis(right)) {
     const dates = await aheadOf(node);

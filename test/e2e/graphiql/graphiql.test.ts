@@ -22,7 +22,7 @@ let browser: Browser;
 
 before(async () => {
   const { path: dataDir } = resources.use(await temporaryFolder());
-  cluster = resources.adopt(await startCluster({ dataDir, nodes: 1 }), stopCluster);
+  cluster = resources.adopt(await startCluster({ dataDir, nodes: 1, single: true }), stopCluster);
   browser = resources.adopt(await startBrowser(), (one) => one.close());
   await mkdir(pictures, { recursive: true });
   const web = new WebClient(cluster.gateway, cluster.tokens.web);

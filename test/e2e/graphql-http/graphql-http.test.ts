@@ -13,7 +13,7 @@ describe('GraphQL over HTTP through the gateway', () => {
   let cluster: Cluster;
   before(async () => {
     folder = await temporaryFolder();
-    cluster = await startCluster({ dataDir: folder.path, nodes: 1 });
+    cluster = await startCluster({ dataDir: folder.path, nodes: 1, single: true });
   });
   after(async () => {
     await cluster.stop();

@@ -17,7 +17,7 @@ let connectClient: (gateway: string, token: string) => Client;
 
 before(async () => {
   const { path: dataDir } = resources.use(await temporaryFolder());
-  cluster = resources.adopt(await startCluster({ dataDir, nodes: 2 }), stopCluster);
+  cluster = resources.adopt(await startCluster({ dataDir, nodes: 2, single: true }), stopCluster);
   const program = await writeProgram();
   assert.deepEqual(compile(program), []);
   ({ connect: connectClient } = (await import(program)) as { connect: typeof connectClient });

@@ -35,7 +35,7 @@ before(async () => {
 });
 
 async function start(): Promise<void> {
-  cluster = resources.adopt(await startCluster({ dataDir }), stopCluster);
+  cluster = resources.adopt(await startCluster({ dataDir, nodes: 3, single: true }), stopCluster);
 }
 
 async function publish(): Promise<void> {

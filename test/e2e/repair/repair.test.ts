@@ -18,7 +18,7 @@ after(() => resources.disposeAsync());
 test('a flipped bit in a stopped node is repaired by `grapevine repair` long before a scrub would find it', async () => {
   const { path: dataDir } = resources.use(await temporaryFolder());
   const start = async (): Promise<Cluster> =>
-    resources.adopt(await startCluster({ dataDir, environment: slowScrub }), stopCluster);
+    resources.adopt(await startCluster({ dataDir, nodes: 3, single: true, environment: slowScrub }), stopCluster);
   const cluster = await start();
   const [writer] = nodeApis(cluster);
   assert.ok(writer !== undefined);

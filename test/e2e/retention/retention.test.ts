@@ -27,7 +27,10 @@ const ids: Record<'brief' | 'capped' | 'kept', string[]> = { brief: [], capped: 
 async function start(basePort?: number): Promise<void> {
   const environment = { GRAPEVINE_NODE__RETENTION: JSON.stringify(rules) };
   const ports = basePort === undefined ? {} : { basePort };
-  cluster = resources.adopt(await startCluster({ dataDir, environment, ...ports }), stopCluster);
+  cluster = resources.adopt(
+    await startCluster({ dataDir, nodes: 3, single: true, environment, ...ports }),
+    stopCluster,
+  );
   nodes = nodeApis(cluster);
 }
 
