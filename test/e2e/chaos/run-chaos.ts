@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { setTimeout as delay } from 'node:timers/promises';
 import type { Message } from '@grapevine/shared/contracts/node-api.ts';
 import { SeededRandom } from '@grapevine/shared/random.ts';
 import { freeBasePort } from '../../fixtures/free-base-port.ts';
@@ -61,8 +60,7 @@ export async function runChaos({ seed, seconds, print }: ChaosOptions): Promise<
   const faults = new Faults({ family, nodes, network, random: new SeededRandom(random.below(2 ** 32)), note });
   const over = new AbortController();
   const working = clients.map((client) => client.run(over.signal));
-  const breaking = faults.run(AbortSignal.timeout(seconds * 1_000));
-  await Promise.all([breaking, delay(seconds * 1_000)]);
+  await faults.run(AbortSignal.timeout(seconds * 1_000));
   over.abort();
   await Promise.all(working);
 

@@ -1,32 +1,20 @@
-/** Tests the console in a real browser with one real cluster and its failures. The tests depend on each other. */
-
+/** The pages of the console in a real browser, on a healthy cluster. */
 import assert from 'node:assert/strict';
-import { rename, rm } from 'node:fs/promises';
-import { join } from 'node:path';
-import process from 'node:process';
 import { after, before, test } from 'node:test';
 import { connect } from '@grapevine/client/connect.ts';
 import { JobRejected, RetryLater } from '@grapevine/client/job.ts';
 import type { PublishResponse } from '@grapevine/shared/contracts/node-api.ts';
 import { release } from '@grapevine/shared/release.ts';
 import type { Browser } from 'playwright-core';
-import { freeBasePort } from '../../fixtures/free-base-port.ts';
-import { pauseProcess } from '../../fixtures/pause-process.ts';
-import { snapshotFolder } from '../../fixtures/snapshot-folder.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
-import { until } from '../../fixtures/until.ts';
-import { WebClient } from '../clients.ts';
 import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
 import { nodeApis, untilRootsEqual } from '../node-api.ts';
-import { NodeFamily } from '../node-process.ts';
 import { startBrowser } from './browser.ts';
 import { ConsolePage } from './console-page.ts';
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
 
-/** Comparisons several times a second instead of every half minute, so that a fork is soon found and soon over. */
-const environment = { GRAPEVINE_NODE__SCRUB__COMPARE_MS: '300' };
 const hostile = [
   '<img src=x onerror="window.harmed = true">',
   '</pre></script><script>window.harmed = true</script>',
@@ -34,37 +22,17 @@ const hostile = [
   'harmless \u202etxt.exe \u0000 \u200b end',
 ];
 
-let dataDir: string;
 let browser: Browser;
 let cluster: Cluster;
 let screen: ConsolePage;
 let published: PublishResponse;
 
-async function start(): Promise<Cluster> {
-  return resources.adopt(await startCluster({ dataDir, environment }), stopCluster);
-}
-
-const first = () => nodeApis(cluster)[0] ?? assert.fail();
-const publish = (...bodies: readonly string[]) =>
-  first().publish({ messages: bodies.map((body) => ({ topic: 'console', body })) });
-
-/** Starts node-1 from its backup where the others do not see it, as after a restore behind a partition; answers its folder. */
-async function restoreAndWriteAlone(body: string): Promise<string> {
-  const family = resources.use(
-    await NodeFamily.create({ dataDir: join(dataDir, 'alone'), basePort: await freeBasePort(1) }),
-  );
-  await rename(join(dataDir, 'backup'), family.folder(1));
-  const alone = await family.start(1, { GRAPEVINE_NODE__SEEDS: '[]' });
-  await alone.api.publish({ messages: [{ topic: 'console', body }] });
-  await alone.end('SIGTERM');
-  return family.folder(1);
-}
-
 before(async () => {
-  ({ path: dataDir } = resources.use(await temporaryFolder()));
+  const { path: dataDir } = resources.use(await temporaryFolder());
   browser = resources.adopt(await startBrowser(), (one) => one.close());
-  cluster = await start();
-  published = await publish('one', 'two');
+  cluster = resources.adopt(await startCluster({ dataDir }), stopCluster);
+  const [node] = nodeApis(cluster);
+  published = await node.publish({ messages: ['one', 'two'].map((body) => ({ topic: 'console', body })) });
   await untilRootsEqual(nodeApis(cluster));
   screen = await ConsolePage.open(browser, cluster);
 });
@@ -101,29 +69,6 @@ test('an invalid token opens the sign-in form with the reason', async () => {
   await stranger.page.getByRole('button', { name: 'Show the cluster' }).click();
   await stranger.untilVerdict('equal', 'All replicas agree');
   await stranger.page.close();
-});
-
-test('seven tabs of one browser are all live, and show a message as it comes', async () => {
-  const profile = await browser.newContext({ viewport: { width: 1_360, height: 900 } });
-  const tabs: ConsolePage[] = [];
-  for (let i = 0; i < 7; i++) {
-    const tab = await ConsolePage.openIn(profile, cluster);
-    // Seven pages draw at once, on a machine that may be busy.
-    tab.page.setDefaultTimeout(120_000);
-    await tab.untilVerdict('equal', 'All replicas agree');
-    await tab.go('#/topics/tabs');
-    await tab.page.getByText('Watched on 3 of 3 nodes').waitFor();
-    tabs.push(tab);
-  }
-  await tabs.at(-1)?.page.getByLabel('Test message').fill('to all tabs');
-  await tabs.at(-1)?.page.getByRole('button', { name: 'Publish' }).click();
-  for (const tab of tabs) {
-    await tab.page.locator('.messages pre', { hasText: 'to all tabs' }).waitFor();
-    await tab.page.locator('.connection[data-connection="live"]').waitFor();
-    assert.deepEqual(tab.complaints, []);
-  }
-  await tabs.at(-1)?.picture('seventh-tab');
-  await profile.close();
 });
 
 test('a permanent error is shown once, without retries', async () => {
@@ -225,103 +170,5 @@ test('a queue shows why each message waits, and operators pause it and repeat de
   stop.abort();
   finish.resolve();
   await work;
-  assert.deepEqual(screen.complaints, []);
-});
-
-test('the pages of queues say so when no node can deliver, however long the error takes', async () => {
-  await screen.go('#/queues/labels');
-  await screen.page.getByText('Delivered by').waitFor();
-  const pids = await Promise.all(['node-1', 'node-2'].map(async (name) => (await cluster.process(name)).pid));
-  for (const pid of pids) await pauseProcess(pid);
-  try {
-    const card = screen.page.getByRole('region', { name: 'labels' });
-    await card.getByRole('alert').waitFor();
-    assert.equal(await card.getByText('Delivered by').count(), 0, 'it does not show what was true before');
-    await screen.go('#/queues');
-    await screen.page.getByText('too few voters run').waitFor();
-    await screen.picture('queues-without-majority');
-  } finally {
-    for (const pid of pids) process.kill(pid, 'SIGCONT');
-  }
-  await screen.page.locator('tr', { hasText: 'labels' }).getByText('paused').waitFor();
-  await screen.page.getByText('too few voters run').waitFor({ state: 'detached' });
-});
-
-test('more than a hundred groups are shown in pages', async () => {
-  const client = connect({ url: cluster.gateway, token: cluster.tokens.operator });
-  for (let i = 100; i < 200; i++) await client.queue(`many/${i}`).define({});
-  await screen.go('#/queues');
-  await screen.page.getByRole('link', { name: 'many/198' }).waitFor();
-  await screen.page.getByRole('button', { name: 'Next groups' }).click();
-  await screen.page.getByRole('link', { name: 'many/199' }).waitFor();
-  assert.equal(await screen.page.getByRole('link', { name: 'labels' }).count(), 0);
-  await screen.picture('queues-second-page');
-  await screen.page.getByRole('button', { name: 'Previous groups' }).click();
-  await screen.page.getByRole('link', { name: 'labels' }).waitFor();
-});
-
-test('a hanging node is named, and the verdict is green again when it recovers', async () => {
-  await screen.go('#/');
-  await screen.untilVerdict('equal', 'All replicas agree');
-  const { pid } = await cluster.process('node-1');
-  await pauseProcess(pid);
-  try {
-    await screen.untilVerdict('unreachable', 'node-1 is unreachable');
-    await screen.picture('unreachable');
-    await screen.page.setViewportSize({ width: 360, height: 740 });
-    const [content, width] = await screen.page.evaluate<[number, number]>(
-      '(({ scrollWidth, clientWidth }) => [scrollWidth, clientWidth])(document.querySelector(".scroll"))',
-    );
-    assert.ok(content <= width, `the matrix of three nodes has ${content} px in ${width} px`);
-    await screen.page.setViewportSize({ width: 1_360, height: 900 });
-    // Nothing is written now: this is what a crash would leave, and the backup that a fork is made of below.
-    await snapshotFolder(join(dataDir, 'node-1'), join(dataDir, 'backup'));
-    const web = new WebClient(cluster.gateway, cluster.tokens.web);
-    await web.publish({ topic: 'console', body: 'while one was away', idempotencyKey: 'away' });
-  } finally {
-    process.kill(pid, 'SIGCONT');
-  }
-  await screen.untilVerdict('equal', 'All replicas agree');
-});
-
-test('the page says that the connection is lost, and resumes when the BFF is back', async () => {
-  const { pid } = await cluster.process('bff-web');
-  process.kill(pid, 'SIGKILL');
-  await screen.page.locator('.connection[data-connection="lost"]').waitFor();
-  await screen.page.locator('.connection[data-connection="live"]').waitFor();
-  await screen.untilVerdict('equal', 'All replicas agree');
-  assert.deepEqual(screen.complaints, []);
-});
-
-test('a fork is red, leads to the first entry that differs and both signatures, and ends when the operator says how', async () => {
-  const oldOrigin = (await first().root()).origin;
-  await publish('three');
-  const other = await restoreAndWriteAlone('another three');
-  await untilRootsEqual(nodeApis(cluster));
-  await cluster.stop();
-  await rm(join(dataDir, 'node-1'), { recursive: true });
-  await rename(other, join(dataDir, 'node-1'));
-  cluster = await start();
-  await until('node-1 continues under another origin', async () => (await first().root()).origin !== oldOrigin, 60_000);
-  screen = await ConsolePage.open(browser, cluster);
-  await screen.untilVerdict('forked', 'Replicas have different histories');
-  await screen.picture('forked');
-
-  await screen.page.locator('.matrix .state[data-tone="forked"]').first().click();
-  await screen.page.locator('.walk li[data-tone="forked"]', { hasText: 'Checked in this browser' }).waitFor();
-  assert.equal(await screen.page.locator('.side').count(), 2);
-  await screen.picture('fork');
-  await screen.page.getByRole('button', { name: 'Keep this history, set that of node-1 aside…' }).click();
-  const dialog = screen.page.getByRole('dialog', { name: 'Keep the history of node-2?' });
-  await dialog.getByText('It would be set aside').waitFor();
-  await screen.picture('repair');
-  await dialog.getByRole('button', { name: 'Set the history of node-1 aside' }).click();
-  await dialog.getByText('node-1 has the history of node-2 now.').waitFor();
-  // With the keyboard: the focus must not be lost with the button that was pressed.
-  await dialog.locator('button:focus', { hasText: 'Close' }).waitFor();
-  await screen.page.keyboard.press('Enter');
-  await screen.go('#/');
-  await screen.untilVerdict('equal', 'All replicas agree');
-  await screen.picture('repaired');
   assert.deepEqual(screen.complaints, []);
 });

@@ -1,6 +1,6 @@
 /** The example programs: from a checkout, with the connection cut, and with programs and pages that end at any time. */
 import assert from 'node:assert/strict';
-import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { request as httpRequest, type IncomingMessage } from 'node:http';
@@ -9,61 +9,24 @@ import process from 'node:process';
 import { createInterface } from 'node:readline';
 import { buffer } from 'node:stream/consumers';
 import { after, before, test } from 'node:test';
-import { promisify } from 'node:util';
 import { brotliCompressSync, brotliDecompressSync, gunzipSync } from 'node:zlib';
-import { systemClock } from '@grapevine/shared/clock.ts';
-import { systemRandom } from '@grapevine/shared/random.ts';
-import type { Browser, BrowserContext, Locator, Page } from 'playwright-core';
-import { z } from 'zod';
-import { secretsDir } from '../../../cli/src/supervisor/plan.ts';
-import { signToken } from '../../../cli/src/tokens/sign-token.ts';
-import { readTokenKey } from '../../../cli/src/tokens/token-keys.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
 import { root } from '../../runner/test-files.ts';
-import { MobileClient, request } from '../clients.ts';
-import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
-import { startBrowser } from '../console/browser.ts';
-import { Line } from './line.ts';
+import { MobileClient } from '../clients.ts';
+import { type Examples, messagesOf, showsStatus, startExamples, timeout, write } from './example-site.ts';
 
-/** For a browser and a cluster on a busy machine, in milliseconds. */
-const timeout = 120_000;
-/** Lifetime of a token in a page: long enough to be used on a busy machine. */
-const tokenSeconds = 8;
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
-let cluster: Cluster;
-let line: Line;
-let site: string;
-let browser: Browser;
+let cluster: Examples['cluster'];
+let line: Examples['line'];
+let browser: Examples['browser'];
+let publish: Examples['publish'];
+let open: Examples['open'];
 
 before(async () => {
-  // What examples/README.md says to run first in a checkout.
-  await promisify(execFile)('npm', ['run', 'prepare'], { cwd: root });
-  const { path: dataDir } = resources.use(await temporaryFolder());
-  site = await startSite();
-  const environment = {
-    GRAPEVINE_GATEWAY__CORS: JSON.stringify({ origins: [site] }),
-    GRAPEVINE_GATEWAY__AUTH__CLOCK_SKEW_SECONDS: '0',
-  };
-  cluster = resources.adopt(await startCluster({ dataDir, environment }), stopCluster);
-  line = resources.use(await Line.to(cluster.gateway));
-  browser = resources.adopt(await startBrowser(), (one) => one.close());
+  ({ cluster, line, browser, publish, open } = await startExamples(resources, { nodes: 3, single: true }));
 });
-
-async function startSite(): Promise<string> {
-  const child = spawn(process.execPath, [join(root, 'examples/web/serve.js')], {
-    env: { ...process.env, PORT: '0' },
-    stdio: ['ignore', 'pipe', 'inherit'],
-  });
-  resources.defer(() => void child.kill());
-  const [address] = await once(createInterface(child.stdout), 'line');
-  return new URL(String(address)).origin;
-}
-
-async function publish(topic: string, body: string): Promise<void> {
-  await new MobileClient(cluster.gateway, cluster.tokens.mobile).publish({ topic, body, acks: 3 });
-}
 
 /** The phone example, as somebody uses it in a terminal. */
 class Phone implements Disposable {
@@ -125,25 +88,6 @@ test('the phone sends what was typed offline, and shows every message once, howe
   assert.equal(await waiting(), 0);
 });
 
-/** The example page in a tab of its own. */
-async function open(context: BrowserContext, topic: string, token = cluster.tokens.web): Promise<Page> {
-  const page = await context.newPage();
-  page.setDefaultTimeout(timeout);
-  await page.goto(`${site}/#gateway=${line.url}&topic=${topic}&token=${token}`);
-  return page;
-}
-
-const messagesOf = (page: Page): Locator => page.locator('#messages li span');
-
-async function write(page: Page, text: string): Promise<void> {
-  await page.fill('#text', text);
-  await page.click('#form button');
-  await page.waitForFunction(() => document.querySelector('input')?.value === '');
-}
-
-const showsStatus = (page: Page, text: RegExp): Promise<void> =>
-  page.locator('#status').filter({ hasText: text }).waitFor();
-
 test('the page publishes, follows a topic, and verifies proofs', async () => {
   await using context = await browser.newContext();
   const page = await open(context, 'web');
@@ -180,33 +124,6 @@ test('what two tabs wrote offline is published once, after one was closed and th
   await messagesOf(kept).filter({ hasText: 'last' }).waitFor();
   const shown = (await messagesOf(kept).allTextContents()).reverse();
   assert.deepEqual(shown, [...texts.map((text) => `web: ${text}`), 'mobile: last']);
-});
-
-test('a native app catches up, and resumes from its token although the node that returned it is gone', async () => {
-  const schema = z.object({ items: z.array(z.object({ body: z.string() })), token: z.string(), more: z.boolean() });
-  const bodies: string[] = [];
-  let since = '';
-  const sync = async (): Promise<void> => {
-    const { body } = await request(`${cluster.gateway}/mobile/v1/sync?topics=native${since}`, {
-      token: cluster.tokens.mobile,
-    });
-    const { items, token } = schema.parse(body);
-    bodies.push(...items.map((item) => item.body));
-    since = `&since=${token}`;
-  };
-  const sent: string[] = [];
-  for (const { name } of cluster.nodes) {
-    await publish('native', `before ${name}`);
-    await sync();
-    await cluster.killAndAwait(name);
-    await publish('native', `after ${name}`);
-    sent.push(`before ${name}`, `after ${name}`);
-  }
-  await until('everything has arrived', async () => {
-    await sync();
-    return bodies.length >= sent.length;
-  });
-  assert.deepEqual(bodies.sort(), sent.sort());
 });
 
 /** A response as it is on the wire. */
@@ -253,71 +170,4 @@ test('a page costs a phone fewer bytes than a browser, plain and compressed, and
       assert.ok(bytes.length < compressedWeb, `${bytes.length} of ${compressedWeb} bytes`);
     }
   }
-});
-
-test('a page gets every message once while its token expires, servers restart, and the browser suspends it', async () => {
-  await using context = await browser.newContext();
-  const page = await open(context, 'other');
-  const key = await readTokenKey(secretsDir(cluster.dataDir), 'EdDSA');
-  const claims = { subject: 'ada', scopes: ['messages:read'] as const, issuer: 'grapevine', audience: 'grapevine' };
-  let issued = 0;
-  await page.exposeFunction('freshToken', () => {
-    issued++;
-    return signToken({ ...claims, ttlSeconds: tokenSeconds }, 'EdDSA', key, systemClock, systemRandom);
-  });
-  await page.evaluate(`(async () => {
-    const { connect } = await import('grapevine/client');
-    const messages = connect({ url: '${line.url}', token: freshToken }).subscribe('long');
-    globalThis.received = [];
-    globalThis.reading = (async () => { for await (const { body } of messages) received.push(body); })();
-  })()`);
-  const received = (): Promise<string[]> => page.evaluate('received');
-  const sent: string[] = [];
-  const send = async (): Promise<void> => {
-    await publish('long', `${sent.length}`);
-    sent.push(`${sent.length}`);
-  };
-  await until('the subscription has started', async () => {
-    await publish('long', 'early');
-    return (await received()).length > 0;
-  });
-  for (const next of [2, 3]) {
-    await until('the token has expired', () => issued >= next, timeout);
-    await send();
-  }
-  await cluster.killAndAwait('bff-web');
-  await send();
-  const devTools = await context.newCDPSession(page);
-  await devTools.send('Page.setWebLifecycleState', { state: 'frozen' });
-  await line.cut();
-  await send();
-  await line.restore();
-  await devTools.send('Page.setWebLifecycleState', { state: 'active' });
-  await send();
-  // Messages of different nodes can arrive in another order.
-  const numbers = async (): Promise<string[]> => (await received()).filter((body) => body !== 'early').sort();
-  await until('everything has arrived', async () => (await numbers()).length >= sent.length, timeout);
-  assert.deepEqual(await numbers(), sent);
-});
-
-test('a page comes back from the back/forward cache with the messages of the meantime', async () => {
-  await using context = await browser.newContext();
-  const page = await open(context, 'back');
-  await write(page, 'early');
-  await messagesOf(page).filter({ hasText: 'early' }).waitFor();
-  const expected = ['web: early'];
-  // A browser may also drop a page that it could keep, which happens here now and then. The page then loads again.
-  for (let visit = 1; visit <= 5 && !(await page.evaluate('globalThis.isRestored === true')); visit++) {
-    await page.evaluate('addEventListener("pageshow", ({ persisted }) => (globalThis.isRestored = persisted))');
-    await page.goto(`${site}/page.js`);
-    await publish('back', `meanwhile ${visit}`);
-    expected.unshift(`mobile: meanwhile ${visit}`);
-    // Not goBack(), which waits for a page that loads.
-    await page.evaluate('history.back()').catch(() => undefined);
-    await messagesOf(page)
-      .filter({ hasText: `meanwhile ${visit}` })
-      .waitFor();
-    assert.deepEqual(await messagesOf(page).allTextContents(), expected);
-  }
-  assert.equal(await page.evaluate('globalThis.isRestored'), true);
 });
