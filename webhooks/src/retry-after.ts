@@ -2,7 +2,7 @@
 const longestMs = 3_600_000;
 
 /** Returns the wait that a `Retry-After` header (RFC 9110) asks for, in milliseconds; undefined without a valid one. */
-export function retryAfterMs(value: string | string[] | undefined, nowMs: number): number | undefined {
+export function retryAfterMs(value: string | readonly string[] | undefined, nowMs: number): number | undefined {
   if (typeof value !== 'string') return undefined;
   const waitMs = /^\s*\d+\s*$/.test(value) ? Number(value) * 1_000 : httpDateMs(value) - nowMs;
   return Number.isNaN(waitMs) ? undefined : Math.min(longestMs, Math.max(0, waitMs));

@@ -48,14 +48,8 @@ export class GatewayMetrics {
 }
 
 async function fetchText(url: string, signal: AbortSignal): Promise<string> {
-  const { status, body } = await directFetch(url, { signal, redirect: 'error' });
-  const chunks: Uint8Array[] = [];
-  let bytes = 0;
-  for await (const chunk of body ?? []) {
-    bytes += chunk.length;
-    if (bytes > maxExpositionBytes) throw new RangeError(`${url} exposes more than ${maxExpositionBytes} bytes`);
-    chunks.push(chunk);
-  }
-  if (status !== 200) throw new Error(`${url} exposes nothing`);
-  return Buffer.concat(chunks).toString();
+  const response = await directFetch(url, { signal });
+  const text = await response.text(maxExpositionBytes);
+  if (response.status !== 200) throw new Error(`${url} exposes nothing`);
+  return text;
 }

@@ -1,6 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { errorFromProblem } from '@grapevine/shared/errors/problem.ts';
-import type { PeerFetch } from '@grapevine/shared/http/mutual-tls.ts';
+import { connectionError } from '@grapevine/shared/http/connection-error.ts';
+import type { PeerFetch } from '@grapevine/shared/http-client/peer-fetch.ts';
 
 /** Interval of readiness requests, in milliseconds: a fraction of a start, and cheap for both sides. */
 const intervalMs = 50;
@@ -36,8 +37,7 @@ async function unreadyReason(url: string, signal: AbortSignal, fetch: PeerFetch)
     return response.status === 200 ? undefined : `${url} returns ${response.status}: ${detailOf(text)}`;
   } catch (error) {
     signal.throwIfAborted();
-    const cause = (error as Error).cause;
-    return `${url} does not respond (${cause instanceof Error ? cause.message : (error as Error).message})`;
+    return `${url} does not respond (${connectionError(error as Error).message})`;
   }
 }
 

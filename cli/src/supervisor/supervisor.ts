@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Clock } from '@grapevine/shared/clock.ts';
-import type { PeerFetch } from '@grapevine/shared/http/mutual-tls.ts';
+import type { PeerFetch } from '@grapevine/shared/http-client/peer-fetch.ts';
 import type { ClusterFile } from '../cluster-file.ts';
 import { CommandError } from '../command-error.ts';
 import { boundLog } from './log-file.ts';

@@ -1,3 +1,4 @@
+import { jsonOrUndefined } from '@grapevine/shared/cluster-client/json-call.ts';
 import { decodeToken, encodeToken, type Vector } from '@grapevine/shared/contracts/consistency-token.ts';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import {
@@ -13,7 +14,8 @@ import { voteResponseSchema } from '@grapevine/shared/contracts/queue-api.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { errorFromProblem } from '@grapevine/shared/errors/problem.ts';
 import { connectionError } from '@grapevine/shared/http/connection-error.ts';
-import type { PeerFetch } from '@grapevine/shared/http/mutual-tls.ts';
+import type { PeerFetch } from '@grapevine/shared/http-client/peer-fetch.ts';
+import type { StreamedResponse } from '@grapevine/shared/http-client/streamed-call.ts';
 import type { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
 import type { Scope } from '@grapevine/shared/identity/scopes.ts';
 import { DecodeError } from '@grapevine/shared/log/decode-error.ts';
@@ -44,8 +46,6 @@ export interface PeerAccess {
   readonly subject: string;
   readonly fetch: PeerFetch;
 }
-
-type PeerResponse = Awaited<ReturnType<PeerFetch>>;
 
 /** Sends requests to another node's HTTP API. `signal` limits the time for all of them together. */
 export class PeerClient {
@@ -121,7 +121,7 @@ export class PeerClient {
     if (response.status !== 200) throw this.#refused('/v1/segments', response.status, await this.#bodyOf(response));
     const frames = new FrameDecoder();
     try {
-      for await (const bytes of response.body ?? []) yield frames.push(bytes);
+      for await (const bytes of response.body) yield frames.push(bytes);
       frames.end();
     } catch (error) {
       throw error instanceof DecodeError
@@ -150,7 +150,7 @@ export class PeerClient {
     throw this.#refused(path, response.status, body);
   }
 
-  async #request(path: string, scopes: readonly Scope[], json?: string): Promise<PeerResponse> {
+  async #request(path: string, scopes: readonly Scope[], json?: string): Promise<StreamedResponse> {
     const { signer, subject, fetch } = this.#access;
     const identity = { [identityHeader]: signer.sign({ subject, scopes }) };
     try {
@@ -158,7 +158,6 @@ export class PeerClient {
         ...(json === undefined
           ? { headers: identity }
           : { method: 'POST', body: json, headers: { ...identity, 'content-type': 'application/json' } }),
-        redirect: 'error',
         signal: this.#signal,
       });
     } catch (error) {
@@ -166,18 +165,19 @@ export class PeerClient {
     }
   }
 
-  async #bodyOf(response: PeerResponse): Promise<unknown> {
+  async #bodyOf(response: StreamedResponse): Promise<unknown> {
     try {
-      return parseJson(await readBounded(response));
+      return jsonOrUndefined(await response.text(maxResponseBytes));
     } catch (error) {
       throw this.#unreachable(error);
     }
   }
 
   #unreachable(error: unknown): GrapevineError {
+    const reason = error instanceof Error ? connectionError(error).message : String(error);
     return new GrapevineError(
       'UNAVAILABLE',
-      `The request to node ${this.#peer.name} at ${this.#peer.http} failed: ${reasonOf(error)}.`,
+      `The request to node ${this.#peer.name} at ${this.#peer.http} failed: ${reason}.`,
       { retryAfterSeconds: 1, cause: error },
     );
   }
@@ -199,29 +199,4 @@ export class PeerClient {
 function hashesIn(text: string): Uint8Array[] {
   const bytes = Uint8Array.fromBase64(text, { alphabet: 'base64url' });
   return Array.from({ length: Math.floor(bytes.length / hashLength) }, (_, i) => hashAt(bytes, i));
-}
-
-async function readBounded(response: PeerResponse): Promise<string> {
-  const chunks: Uint8Array[] = [];
-  let length = 0;
-  for await (const chunk of response.body ?? []) {
-    length += chunk.length;
-    if (length > maxResponseBytes) throw new RangeError(`more than ${maxResponseBytes} bytes`);
-    chunks.push(chunk);
-  }
-  return Buffer.concat(chunks).toString('utf8');
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
-}
-
-/** `fetch` hides the reason (such as a refused connection) in the cause of its error. */
-function reasonOf(error: unknown): string {
-  if (!(error instanceof Error)) return String(error);
-  return connectionError(error.cause instanceof Error ? error.cause : error).message;
 }

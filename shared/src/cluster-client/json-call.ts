@@ -82,7 +82,7 @@ export class JsonCall implements ResponseSink {
   ended(): void {
     const [first] = this.#chunks;
     const bytes = first !== undefined && this.#chunks.length === 1 ? first : Buffer.concat(this.#chunks);
-    this.#outcome.resolve({ status: this.#status, headers: this.#headers, body: parseJson(bytes.toString()) });
+    this.#outcome.resolve({ status: this.#status, headers: this.#headers, body: jsonOrUndefined(bytes.toString()) });
   }
 
   failed(error: Error, sent: boolean): void {
@@ -90,7 +90,8 @@ export class JsonCall implements ResponseSink {
   }
 }
 
-function parseJson(text: string): unknown {
+/** Returns undefined unless `text` is JSON. */
+export function jsonOrUndefined(text: string): unknown {
   if (text === '') return undefined;
   try {
     return JSON.parse(text);

@@ -22,6 +22,8 @@ const maxLongPolls = 16_384;
 const maxPublishGroups = 64;
 /** Timeout for opening a TCP connection: long enough for a busy process to notice the new connection. Calls have their own timeouts. */
 const connectTimeoutMs = 3_000;
+/** A node that has not begun a stream after this time hangs, and another one is tried. */
+const streamHeadMs = 10_000;
 /** A stream without any data for two and a half keep-alive periods is dead, even if its connection seems open. */
 const streamSilenceMs = streamKeepAliveMs * 2.5;
 /** Milliseconds without a response after which a call checks whether the node's host has vanished, and between further checks. */
@@ -70,7 +72,7 @@ export class NodeChannel {
     this.#calls = { GET: new HttpClient(url, forCalls), POST: new HttpClient(url, forCalls) };
     this.#longPolls = new HttpClient(url, { connect, maxConnections: maxLongPolls });
     // The node limits the number of streams.
-    this.#streams = new HttpClient(url, { connect, silenceMs: streamSilenceMs });
+    this.#streams = new HttpClient(url, { connect, headMs: streamHeadMs, silenceMs: streamSilenceMs });
   }
 
   /** Returns the queue for publishes of this group; see `Call`. */

@@ -8,7 +8,9 @@ export interface HttpClientOptions {
   readonly connect: buildConnector.connector;
   /** Further requests wait for a free connection. Default: no limit. */
   readonly maxConnections?: number;
-  /** Longest time without data from the server, before and during a response. Default: no limit. */
+  /** Longest time until the head of a response. Default: no limit. */
+  readonly headMs?: number;
+  /** Longest time without data during the body of a response. Default: no limit. */
   readonly silenceMs?: number;
   /** After this time, an idle connection is closed. */
   readonly idleMs?: number;
@@ -26,9 +28,10 @@ export class HttpClient {
   #closed: Promise<void> | undefined;
 
   /** Only the origin of `url` is used. */
-  constructor(url: string, { connect, maxConnections, silenceMs = 0, idleMs = defaultIdleMs }: HttpClientOptions) {
+  constructor(url: string, options: HttpClientOptions) {
+    const { connect, maxConnections, headMs = 0, silenceMs = 0, idleMs = defaultIdleMs } = options;
     const times = {
-      headersTimeout: silenceMs,
+      headersTimeout: headMs,
       bodyTimeout: silenceMs,
       keepAliveTimeout: idleMs,
       keepAliveMaxTimeout: idleMs,

@@ -7,7 +7,11 @@ export interface StreamedResponse {
   readonly headers: ReceivedHeaders;
   /** A slow reader slows down the server. Destroying it closes the connection. */
   readonly body: Readable;
+  /** Reads the whole body as UTF-8. Throws `RangeError` if it has more than `maxBytes`. Default: 1 MiB. */
+  text(maxBytes?: number): Promise<string>;
 }
+
+const defaultMaxTextBytes = 1024 * 1024;
 
 /** Sends one request, and is the body of its response. Destroying it cancels the request at any time. */
 export class StreamedCall extends Readable implements ResponseSink {
@@ -44,7 +48,7 @@ export class StreamedCall extends Readable implements ResponseSink {
 
   started(status: number, headers: ReceivedHeaders, flow: Flow): void {
     this.#flow = flow;
-    this.#response.resolve({ status, headers, body: this });
+    this.#response.resolve({ status, headers, body: this, text: (maxBytes) => this.#text(maxBytes) });
   }
 
   received(chunk: Buffer): void {
@@ -61,5 +65,16 @@ export class StreamedCall extends Readable implements ResponseSink {
 
   override _read(): void {
     this.#flow?.resume();
+  }
+
+  async #text(maxBytes = defaultMaxTextBytes): Promise<string> {
+    const chunks: Buffer[] = [];
+    let bytes = 0;
+    for await (const chunk of this) {
+      bytes += chunk.length;
+      if (bytes > maxBytes) throw new RangeError(`the response has more than ${maxBytes} bytes`);
+      chunks.push(chunk);
+    }
+    return Buffer.concat(chunks).toString();
   }
 }

@@ -92,7 +92,7 @@ test('requests without TLS are not sent', async (t) => {
   const options = { name: 'test', host: '127.0.0.1', port: 0, portFlag: '', drainMs: 100 };
   const listening = await listen(server, options);
   t.after(() => listening.stop());
-  await assert.rejects(tls.fetch(listening.url, {}), (error: Error) => /expected https/.test(String(error.cause)));
+  await assert.rejects(tls.fetch(listening.url, {}), /expected https/);
   assert.equal(requests, 0);
 });
 

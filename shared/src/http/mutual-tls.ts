@@ -1,7 +1,8 @@
 import type { LookupFunction } from 'node:net';
 import { createSecureContext, type SecureContextOptions } from 'node:tls';
 import type { Logger } from 'pino';
-import { Agent, buildConnector, fetch as undiciFetch } from 'undici';
+import { buildConnector } from 'undici';
+import { PeerClients, type PeerFetch } from '../http-client/peer-fetch.ts';
 import type { Stoppable } from '../lifecycle.ts';
 import { WatchedFiles } from '../watched-files.ts';
 import { decodePem, requireCertificates, requireKeyPair } from './pem.ts';
@@ -22,17 +23,7 @@ export interface MutualTlsOptions {
   readonly pollMs?: number;
 }
 
-/** The part of `fetch` that nodes use. The global `fetch` and `MutualTls.fetch` both have this type. */
-export type PeerFetch = (
-  url: URL | string,
-  init: {
-    readonly method?: 'GET' | 'POST';
-    readonly headers?: Record<string, string>;
-    readonly body?: string;
-    readonly redirect?: 'error';
-    readonly signal?: AbortSignal;
-  },
-) => Promise<{ readonly status: number; readonly body: AsyncIterable<Uint8Array> | null; text(): Promise<string> }>;
+export type { PeerFetch };
 
 /** RFC 8446. Only Grapevine's own processes connect here, so no older version is needed. */
 const minVersion = 'TLSv1.3';
@@ -44,11 +35,10 @@ const minVersion = 'TLSv1.3';
 export class MutualTls implements Stoppable {
   readonly name = 'certificates';
   readonly #files: WatchedFiles<SecureContextOptions>;
-  readonly #agent: Agent;
+  readonly #peers = new PeerClients({ connect: this.connector() });
 
   private constructor(files: WatchedFiles<SecureContextOptions>) {
     this.#files = files;
-    this.#agent = new Agent({ connect: this.connector() });
   }
 
   /** Throws `CONFIG_INVALID` if a file cannot be read, or if certificate, key and authorities do not match. */
@@ -95,7 +85,7 @@ export class MutualTls implements Stoppable {
     };
   }
 
-  readonly fetch: PeerFetch = (url, init) => undiciFetch(url, { ...init, dispatcher: this.#agent });
+  readonly fetch: PeerFetch = this.#peers.fetch;
 
   /** Checks the files for changes immediately. */
   reload(): Promise<void> {
@@ -104,7 +94,7 @@ export class MutualTls implements Stoppable {
 
   async stop(): Promise<void> {
     await this.#files.stop();
-    await this.#agent.destroy();
+    this.#peers.destroy();
   }
 }
 
