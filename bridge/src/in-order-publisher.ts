@@ -23,19 +23,19 @@ export class InOrderPublisher {
   readonly #route: string;
   readonly #config: Pick<IncomingConfig, 'acks' | 'topic'>;
   readonly #grapevine: Pick<Grapevine, 'publishAll'>;
-  readonly #log: Logger;
+  readonly #logger: Logger;
 
   /** `route`: the name of its topics, `bridge/NAME`. */
   constructor(
     route: string,
     config: Pick<IncomingConfig, 'acks' | 'topic'>,
     grapevine: Pick<Grapevine, 'publishAll'>,
-    log: Logger,
+    logger: Logger,
   ) {
     this.#route = route;
     this.#config = config;
     this.#grapevine = grapevine;
-    this.#log = log;
+    this.#logger = logger;
   }
 
   /**
@@ -100,7 +100,7 @@ export class InOrderPublisher {
       if (refusal === undefined) break;
     }
     if (refusal !== undefined) throw refusal;
-    this.#log.error({ origin: draft.origin, reason }, 'the cluster cannot hold a message; it is a dead letter');
+    this.#logger.error({ origin: draft.origin, reason }, 'the cluster cannot hold a message; it is a dead letter');
   }
 }
 

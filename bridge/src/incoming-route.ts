@@ -21,7 +21,7 @@ export interface IncomingPorts {
   readonly clock: Clock;
   readonly random: Random;
   readonly metrics: RouteMetrics;
-  readonly log: Logger;
+  readonly logger: Logger;
 }
 
 export interface IncomingReport {
@@ -69,7 +69,7 @@ export class IncomingRoute implements Stoppable {
 
   async #copy(run: RouteRun): Promise<void> {
     const { signal } = run;
-    const { grapevine, openSource, clock, metrics, log } = this.#ports;
+    const { grapevine, openSource, clock, metrics, logger } = this.#ports;
     const start = this.#start;
     // If this attempt fails, the next one copies what arrives in the meantime.
     if (start === 'new') this.#start = new Date(clock.wallMs());
@@ -83,7 +83,7 @@ export class IncomingRoute implements Stoppable {
     const close = (): void => void source.close().catch(() => undefined);
     signal.addEventListener('abort', close);
     try {
-      const publisher = new InOrderPublisher(topic, this.#config, grapevine, log);
+      const publisher = new InOrderPublisher(topic, this.#config, grapevine, logger);
       const advance = async (progress: Progress): Promise<void> => {
         await publisher.publishOwn(saved.drafts(progress), signal);
         this.#progress = progress;

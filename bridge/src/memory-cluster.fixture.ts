@@ -53,7 +53,7 @@ export class MemoryCluster {
   /** Starts the incoming route `test` to this cluster. */
   startRoute(openSource: IncomingPorts['openSource'], { topic = 'copies', start = 'all' } = {}): IncomingRoute {
     const metrics = new RouteMetrics(new Registry());
-    const ports = { openSource, clock: systemClock, random: new SeededRandom(1), metrics, log: recordingLog().log };
+    const ports = { openSource, clock: systemClock, random: new SeededRandom(1), metrics, logger: recordingLog().log };
     return new IncomingRoute('test', { direction: 'in', topic, start, acks: 1 }, { ...ports, grapevine: this });
   }
 }

@@ -31,7 +31,7 @@ test('a route fails while one message cannot be copied although others can, and 
     clock: systemClock,
     random: new SeededRandom(1),
     metrics: new RouteMetrics(new Registry()),
-    log: recordingLog().log,
+    logger: recordingLog().log,
   };
   const config = { direction: 'out', topics: ['orders/eu'], start: 'all' };
   const route = new OutgoingRoute('test', config, {

@@ -30,7 +30,7 @@ export interface OutgoingPorts {
   readonly clock: Clock;
   readonly random: Random;
   readonly metrics: RouteMetrics;
-  readonly log: Logger;
+  readonly logger: Logger;
 }
 
 export interface OutgoingReport extends Partial<GroupReport> {
@@ -112,7 +112,7 @@ export class OutgoingRoute implements Stoppable {
 
   /** Tries until the message is copied, so that an outage of the other system uses up no attempts of the queue. */
   async #copy({ signal, state }: RouteRun, job: Job, target: Target, cluster: string): Promise<void> {
-    const { metrics, random, log } = this.#ports;
+    const { metrics, random, logger } = this.#ports;
     const before = placesIn(job.headers);
     const path = [...before, placeOfTopic(cluster, job.topic)];
     for (let attempt = 0; ; attempt++) {
@@ -125,7 +125,7 @@ export class OutgoingRoute implements Stoppable {
         if (error instanceof UnsupportedMessage) {
           this.#responded(job, state);
           metrics.count(this.name, 'rejected');
-          log.error(
+          logger.error(
             { id: job.id, reason: error.message },
             'the other system cannot hold a message; it is a dead letter',
           );

@@ -31,7 +31,7 @@ test('each topic that matches has a route, which skips what was published before
       },
       random: new SeededRandom(1),
       metrics: new RouteMetrics(new Registry()),
-      log: recordingLog().log,
+      logger: recordingLog().log,
     },
   );
   await until('both are started', () => started.length === 2);

@@ -21,7 +21,7 @@ export interface PatternPorts {
   readonly startRoute: (name: string, config: OutgoingConfig) => TopicRoute;
   readonly random: Random;
   readonly metrics: RouteMetrics;
-  readonly log: Logger;
+  readonly logger: Logger;
 }
 
 export interface PatternReport {

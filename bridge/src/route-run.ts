@@ -10,7 +10,7 @@ import { RouteState } from './route-state.ts';
 export interface RouteRunPorts {
   readonly random: Random;
   readonly metrics: RouteMetrics;
-  readonly log: Logger;
+  readonly logger: Logger;
 }
 
 /** Time to finish what is in progress when a route stops, in milliseconds. The whole process must stop within 9 s. */
@@ -29,7 +29,7 @@ export class RouteRun implements Stoppable {
   constructor(name: string, ports: RouteRunPorts, work: (run: RouteRun) => Promise<void>) {
     this.name = name;
     this.#ports = ports;
-    this.state = new RouteState(name, ports.metrics, ports.log);
+    this.state = new RouteState(name, ports.metrics, ports.logger);
     this.#running = this.#repeat(work);
   }
 

@@ -16,13 +16,13 @@ export function failing(error: unknown): Health {
 export class RouteState {
   readonly #name: string;
   readonly #metrics: RouteMetrics;
-  readonly #log: Logger;
+  readonly #logger: Logger;
   #health: Health = { state: 'starting' };
 
-  constructor(name: string, metrics: RouteMetrics, log: Logger) {
+  constructor(name: string, metrics: RouteMetrics, logger: Logger) {
     this.#name = name;
     this.#metrics = metrics;
-    this.#log = log;
+    this.#logger = logger;
     metrics.setFailing(name, false);
   }
 
@@ -33,7 +33,7 @@ export class RouteState {
   succeeded(): void {
     if (this.#health.state === 'failing') {
       this.#metrics.setFailing(this.#name, false);
-      this.#log.info('the route copies messages again');
+      this.#logger.info('the route copies messages again');
     }
     this.#health = { state: 'copying' };
   }
@@ -44,6 +44,6 @@ export class RouteState {
     if (health.reason === this.#health.reason) return;
     this.#health = health;
     this.#metrics.setFailing(this.#name, true);
-    this.#log.warn({ reason: health.reason }, 'the route cannot copy messages; they wait');
+    this.#logger.warn({ reason: health.reason }, 'the route cannot copy messages; they wait');
   }
 }

@@ -16,7 +16,7 @@ export interface RoutePorts {
   readonly clock: Clock;
   readonly random: Random;
   readonly metrics: RouteMetrics;
-  readonly log: Logger;
+  readonly logger: Logger;
 }
 
 /** Starts a route as the configuration describes it. */
@@ -31,7 +31,7 @@ export function startRoute(
   const isPattern = config.topics.some((topic) => topic.endsWith('*'));
   if (!isPattern) return startOutgoing(name, config, config, ports);
   const startTopic = (part: string, settings: OutgoingConfig): OutgoingRoute =>
-    startOutgoing(part, settings, config, { ...ports, log: ports.log.child({ part }) });
+    startOutgoing(part, settings, config, { ...ports, logger: ports.logger.child({ part }) });
   return new PatternRoute(name, config, { ...ports, startRoute: startTopic });
 }
 

@@ -5,7 +5,7 @@ import { createClient, RESP_TYPES } from '@redis/client';
 
 const connectMs = 5_000;
 /** Interval of pings, in milliseconds. */
-const usualPingMs = 5_000;
+const defaultPingMs = 5_000;
 /** Far more than one route has in progress. */
 const maxCommands = 1_000;
 /** Holds a random name for each Redis. A stream is another one after the data was lost, although its key is the same. */
@@ -31,7 +31,7 @@ export class RedisConnection {
   }
 
   /** Throws if Redis does not accept the connection. It is lost after three times `pingMs` without any traffic. */
-  static async open(config: RedisStreamConfig, pingMs = usualPingMs): Promise<RedisConnection> {
+  static async open(config: RedisStreamConfig, pingMs = defaultPingMs): Promise<RedisConnection> {
     const client = createClient(await redisOptions(config, { connectMs, pingMs, maxCommands }));
     // Each command reports the error too.
     client.on('error', () => undefined);

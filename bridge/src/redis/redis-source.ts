@@ -5,7 +5,7 @@ import { RedisConnection } from './redis-connection.ts';
 import { beginning, entriesAfter, idBefore, idsOf, markAt, orderOf } from './stream-entries.ts';
 
 /** Interval of pings, and longest wait for a new entry, in milliseconds. */
-const usualWaitMs = 5_000;
+const defaultWaitMs = 5_000;
 /**
  * How much of a stream is read again if it has lost its last entries, in milliseconds: more than clocks differ. The copies of earlier
  * entries may have expired, so that they would be stored twice.
@@ -33,7 +33,7 @@ export class RedisSource implements Source {
   }
 
   /** The stream need not exist yet. */
-  static async open(config: RedisStreamConfig, start: Start, waitMs = usualWaitMs): Promise<RedisSource> {
+  static async open(config: RedisStreamConfig, start: Start, waitMs = defaultWaitMs): Promise<RedisSource> {
     const connection = await RedisConnection.open(config, waitMs);
     try {
       const place = await connection.place();

@@ -26,7 +26,7 @@ local time = math.max(string.match(entry, '%d+'), ARGV[2])
 redis.call('ZADD', KEYS[2], time, ARGV[1], time, ARGV[3])`;
 
 /** Longest wait for a reply, in milliseconds. The connection's own limit does not end it while other messages are being sent. */
-const usualReplyMs = 15_000;
+const defaultReplyMs = 15_000;
 
 /** Copies messages to a stream of Redis. Connects again after any error: the server may have become a replica, for example. */
 export class RedisTarget implements Target {
@@ -39,7 +39,7 @@ export class RedisTarget implements Target {
     this.#replyMs = replyMs;
   }
 
-  static async open(config: RedisStreamConfig, replyMs = usualReplyMs): Promise<RedisTarget> {
+  static async open(config: RedisStreamConfig, replyMs = defaultReplyMs): Promise<RedisTarget> {
     const target = new RedisTarget(await RedisConnection.open(config), replyMs);
     // Redis accepts connections that it does not serve.
     await target.#use((connection) => connection.place());
