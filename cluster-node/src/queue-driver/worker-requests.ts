@@ -1,4 +1,5 @@
 import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
+import { backoffMs } from '@grapevine/shared/backoff.ts';
 import type { Message } from '@grapevine/shared/contracts/node-api.ts';
 import type {
   ExtendResponse,
@@ -192,7 +193,7 @@ export class WorkerRequests implements QueueService {
   /** Waits while the group has no owner, for `waitMs` or a little longer. */
   async #request(request: () => QueueRequest, waitMs: number, signals: readonly AbortSignal[]): Promise<QueueResponse> {
     const startedMs = performance.now();
-    for (let pauseMs = firstRetryMs; ; pauseMs = Math.min(2 * pauseMs, retryMs)) {
+    for (let retry = 0; ; retry++) {
       const attempt = request();
       const { group } = attempt;
       this.#requireFirstOwner(group);
@@ -205,6 +206,7 @@ export class WorkerRequests implements QueueService {
       const mayHaveLeased = attempt.type === 'lease' && response.why === 'not-confirmed';
       const isEnded = mayHaveLeased || signals.some(({ aborted }) => aborted);
       if (!isTemporary || isEnded || performance.now() - startedMs >= patienceMs) throw error;
+      const pauseMs = backoffMs({ firstMs: firstRetryMs, maxMs: retryMs }, retry);
       await pause(pauseMs, undefined, { signal: AbortSignal.any([...signals]) }).catch(() => undefined);
     }
   }

@@ -1,3 +1,4 @@
+import { jitteredBackoffMs } from '@grapevine/shared/backoff.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type { Random } from '@grapevine/shared/random.ts';
 
@@ -10,6 +11,5 @@ const maxBackoffMs = 600_000;
  * failed together from returning together, which would overload whatever made them fail.
  */
 export function retryDelayMs(failures: number, firstMs: number, random: Random): number {
-  const fullMs = Math.min(maxBackoffMs, firstMs * 2 ** (failures - 1));
-  return fullMs * (0.5 + random.float() / 2);
+  return jitteredBackoffMs({ firstMs, maxMs: maxBackoffMs }, failures - 1, random);
 }
