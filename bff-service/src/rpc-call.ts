@@ -1,7 +1,7 @@
 import { type ConnectError, createContextKey, type HandlerContext } from '@connectrpc/connect';
 import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
+import { type OperationName, scopesOf } from '@grapevine/shared/contracts/operations.ts';
 import { requireScope } from '@grapevine/shared/identity/identity.ts';
-import type { Scope } from '@grapevine/shared/identity/scopes.ts';
 
 /** A call from the arrival of its request until the end of the response. */
 export interface RpcCall {
@@ -18,11 +18,11 @@ export interface RpcCall {
 
 export const callKey = createContextKey<RpcCall>({ requestId: undefined, cut: () => {} }, { description: 'the call' });
 
-/** Returns the caller. Throws `FORBIDDEN` unless it has `scope`, for all topics or for some. */
-export function callerOf(context: HandlerContext, scope: Scope): Caller {
+/** Returns the caller. Throws `FORBIDDEN` unless it has the scope of `operation`, for all topics or for some. */
+export function callerOf(context: HandlerContext, operation: OperationName): Caller {
   const { caller } = context.values.get(callKey);
   if (caller === undefined) throw new Error('The identity of the caller was not verified.');
-  requireScope(caller.identity, scope);
+  requireScope(caller.identity, ...scopesOf(operation));
   return caller;
 }
 

@@ -1,5 +1,6 @@
 import { consistencyReport } from '@grapevine/shared/cluster-client/consistency-report.ts';
 import { hashSchema, memberStateSchema, originSchema } from '@grapevine/shared/contracts/node-api.ts';
+import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { z } from 'zod';
 import { ifNoneMatch } from '../contract/requests.ts';
 import { size } from '../contract/responses.ts';
@@ -36,7 +37,7 @@ export const consistencyEndpoints = [
     tag: 'cluster',
     summary: 'Compare the replicas',
     description: 'Checks now whether all nodes have the same messages.',
-    scope: 'cluster:read',
+    scope: operations.heads.scope,
     parameters: [ifNoneMatch],
     responses: content('The verdict, with the state of every node and every pair of nodes.', {
       name: 'Consistency',

@@ -1,5 +1,6 @@
 import { type DeadLetter, listDeadLetters, redrive } from '@grapevine/shared/cluster-client/dead-letters.ts';
 import { hashSchema } from '@grapevine/shared/contracts/node-api.ts';
+import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { z } from 'zod';
 import { readErrors } from '../contract/errors.ts';
 import { ifNoneMatch } from '../contract/requests.ts';
@@ -38,7 +39,7 @@ export const deadLetterEndpoints = [
     summary: 'List dead letters',
     description:
       'Messages that failed for good and were not repeated since, oldest first. They are in the topic with the name of the group, followed by `.dead`, which needs the same permissions as the group.',
-    scope: 'queues:work',
+    scope: operations.inspectGroup.scope,
     parameters: [groupParameter, ifNoneMatch],
     query: queueQuerySchema,
     responses: content('A page of dead letters.', { name: 'DeadLetterPage', of: deadLetterPageSchema }, 'Link'),
@@ -56,7 +57,7 @@ export const deadLetterEndpoints = [
     summary: 'Repeat dead letters',
     description:
       'Publishes the oldest dead letters to their topics once more, up to 100; repeat it while `redriven` is not 0. Other groups that read these topics skip them. Also requires `messages:write`.',
-    scope: 'queues:work',
+    scope: operations.lease.scope,
     parameters: [groupParameter],
     responses: [
       {

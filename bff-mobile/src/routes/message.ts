@@ -1,6 +1,7 @@
 import { encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
 import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
 import { hashSchema } from '@grapevine/shared/contracts/node-api.ts';
+import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { messageProofSchema } from '@grapevine/shared/contracts/proof.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { BffRequest } from '@grapevine/shared/http/bff-server.ts';
@@ -26,7 +27,7 @@ export const messageEndpoints = [
     tag: 'messages',
     summary: 'Read one message',
     description: 'The message with this id, from any node that has it.',
-    scope: 'messages:read',
+    scope: operations.readMessage.scope,
     parameters: [idParameter, lookupToken, ifNoneMatch],
     responses: content('The message.', { name: 'Message', of: messageSchema }, 'Grapevine-Consistency'),
     errors: [...readErrors, 'INVALID_CURSOR', 'NOT_FOUND', 'ERASED', 'NOT_YET'],
@@ -46,7 +47,7 @@ export const messageEndpoints = [
     summary: 'Erase a message',
     description:
       'Erases the body, headers and other texts of the message on all nodes, also on those that are away now. Its id, position and proof remain; reading it then returns 410. A repeated request has the same result.',
-    scope: 'messages:erase',
+    scope: operations.erase.scope,
     parameters: [idParameter, earlierToken],
     query: writeQuerySchema,
     responses: [
@@ -71,7 +72,7 @@ export const messageEndpoints = [
     summary: 'Prove a message',
     description:
       'The proof that the message is in the signed log of the node that accepted it (RFC 6962). Clients can verify it themselves, without trust in the cluster.',
-    scope: 'messages:read',
+    scope: operations.proveMessage.scope,
     parameters: [idParameter, lookupToken, ifNoneMatch],
     responses: content('The proof.', { name: 'Proof', of: messageProofSchema }, 'Grapevine-Consistency'),
     errors: [...readErrors, 'INVALID_CURSOR', 'NOT_FOUND', 'NOT_YET'],

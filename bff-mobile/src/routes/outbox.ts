@@ -3,6 +3,7 @@ import type { ClusterClient } from '@grapevine/shared/cluster-client/cluster-cli
 import { expected } from '@grapevine/shared/contracts/expected.ts';
 import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
 import { draftSchema, hashSchema, originSchema, tokenSchema } from '@grapevine/shared/contracts/node-api.ts';
+import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { catalogue, type ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { parseInput } from '@grapevine/shared/http/parse.ts';
@@ -70,7 +71,7 @@ export const outboxEndpoints = [
     tag: 'offline',
     summary: 'Send messages written offline',
     description: `Up to ${maxOutboxItems} messages, oldest first. The response has one result per item, in the same order. Valid items are accepted together and in order. If the response is lost or the whole request fails with a retryable error, the items may be stored: send the same request again. After 413, send fewer items at once.`,
-    scope: 'messages:write',
+    scope: operations.publish.scope,
     parameters: [earlierToken],
     query: publishQuerySchema,
     body: {

@@ -1,6 +1,7 @@
 import { ofOne } from '@grapevine/shared/cluster-client/of-one.ts';
 import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
 import { draftSchema, hashSchema, originSchema, tokenSchema } from '@grapevine/shared/contracts/node-api.ts';
+import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { BffRequest } from '@grapevine/shared/http/bff-server.ts';
 import { headerText } from '@grapevine/shared/http/header-text.ts';
@@ -38,7 +39,7 @@ export const publishEndpoints = [
     summary: 'Publish a message',
     description:
       'With an idempotency key, retries are safe: they return the same message. A message that `acks` nodes have on disk is lost only if all these nodes are lost.',
-    scope: 'messages:write',
+    scope: operations.publish.scope,
     parameters: [
       topicParameter,
       {

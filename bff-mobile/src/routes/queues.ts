@@ -1,11 +1,13 @@
 import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
 import type { ClusterClient } from '@grapevine/shared/cluster-client/cluster-client.ts';
 import { hashSchema } from '@grapevine/shared/contracts/node-api.ts';
+import { operations } from '@grapevine/shared/contracts/operations.ts';
 import {
-  type GroupSummary,
+  type Group,
   groupNameSchema,
   groupSettingsSchema,
   type WaitingMessage,
+  withNodeNames,
 } from '@grapevine/shared/contracts/queue-api.ts';
 import { topicOfSegment, topicSegmentSchema } from '@grapevine/shared/contracts/topic-name.ts';
 import type { ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
@@ -108,13 +110,13 @@ export const queueEndpoints = [
     summary: 'List groups',
     description:
       'The groups that the caller may use, in byte order of their names. A group exists as soon as it is defined or has processed a job.',
-    scope: 'queues:work',
+    scope: operations.listGroups.scope,
     parameters: [ifNoneMatch],
     query: namesQuerySchema,
     responses: content('A page of groups.', { name: 'GroupList', of: groupListSchema }, 'Link'),
     errors: queueErrors,
     async handle({ request, caller, query }, { cluster }) {
-      const { groups, next } = await cluster.queues.list(caller, query);
+      const { groups, next } = await cluster.call(caller, 'listGroups', query);
       return { headers: nextLink(request, 'after', next), body: { items: groups.map(groupView), next } };
     },
   }),
@@ -126,7 +128,7 @@ export const queueEndpoints = [
     summary: 'Inspect a group',
     description:
       'The state of a group, and why each of its messages waits. Pass `next` as `after` to get the next page of messages.',
-    scope: 'queues:work',
+    scope: operations.inspectGroup.scope,
     parameters: [groupParameter, ifNoneMatch],
     query: queueQuerySchema,
     responses: content(
@@ -136,7 +138,7 @@ export const queueEndpoints = [
     ),
     errors: [...groupErrors, 'INVALID_CURSOR'],
     async handle({ request, caller, query }, { cluster }) {
-      const report = await cluster.queues.inspect(caller, groupOf(request), query);
+      const report = await cluster.call(caller, 'inspectGroup', { group: groupOf(request), ...query });
       const body = { ...groupView(report), unsettled: report.unsettled.map(unsettledView), next: report.next };
       return { headers: nextLink(request, 'after', report.next), body };
     },
@@ -149,7 +151,7 @@ export const queueEndpoints = [
     summary: 'Define, pause or resume a group',
     description:
       'Changes settings of a group; those that are left out stay as they are. Topics and order cannot change once the group has delivered messages. While a group is paused, its messages wait, and workers can still settle those that they have.',
-    scope: 'queues:work',
+    scope: operations.defineGroup.scope,
     parameters: [groupParameter],
     body: { name: 'GroupChanges', of: groupChangesSchema, example: { maxAttempts: 10, paused: false } },
     responses: [
@@ -161,10 +163,10 @@ export const queueEndpoints = [
       },
     ],
     errors: [...queueErrors, ...bodyErrors, 'INVALID_TOPIC', 'GROUP_IN_USE'],
-    async handle({ request, caller, body: { ordered, paused, skipBefore, ...settings } }, { cluster }) {
+    async handle({ request, caller, body: { skipBefore, ...settings } }, { cluster }) {
       const group = groupOf(request);
       const skipBeforeMs = skipBefore === undefined ? undefined : Date.parse(skipBefore);
-      await cluster.queues.define(caller, group, { ...settings, isOrdered: ordered, isPaused: paused, skipBeforeMs });
+      await cluster.call(caller, 'defineGroup', { group, ...withNodeNames(settings), skipBeforeMs });
       return stateOf(cluster, caller, group);
     },
   }),
@@ -176,12 +178,12 @@ export const queueEndpoints = [
     summary: 'Remove a group',
     description:
       'Its messages are not delivered any more, and retention can erase them. Its workers get `NO_GROUP` until it is defined again; it then starts as a new group. A repeated request has the same result.',
-    scope: 'queues:work',
+    scope: operations.removeGroup.scope,
     parameters: [groupParameter],
     responses: [{ status: 204, description: 'The group is removed.', headers: [] }],
     errors: groupErrors,
     async handle({ request, caller }, { cluster }) {
-      await cluster.queues.remove(caller, groupOf(request));
+      await cluster.call(caller, 'removeGroup', { group: groupOf(request) });
       return { status: 204 };
     },
   }),
@@ -192,7 +194,7 @@ export const queueEndpoints = [
     tag: 'queues',
     summary: 'Repeat messages',
     description: 'Delivers every message once more that was published since a time, as if it had never been delivered.',
-    scope: 'queues:work',
+    scope: operations.replayGroup.scope,
     parameters: [groupParameter],
     body: { name: 'Replay', of: replayBodySchema, example: { from: '2026-01-31T12:00:00Z' } },
     responses: [
@@ -201,7 +203,7 @@ export const queueEndpoints = [
     errors: [...groupErrors, ...bodyErrors],
     async handle({ request, caller, body }, { cluster }) {
       const group = groupOf(request);
-      await cluster.queues.replay(caller, group, { fromMs: Date.parse(body.from) });
+      await cluster.call(caller, 'replayGroup', { group, fromMs: Date.parse(body.from) });
       return stateOf(cluster, caller, group);
     },
   }),
@@ -216,12 +218,11 @@ async function stateOf(
   caller: Caller,
   group: string,
 ): Promise<Reply<z.output<typeof groupSchema>>> {
-  return { body: groupView(await cluster.queues.inspect(caller, group, { limit: 1 })) };
+  return { body: groupView(await cluster.call(caller, 'inspectGroup', { group, limit: 1 })) };
 }
 
-function groupView(summary: GroupSummary): z.output<typeof groupSchema> {
-  const { group: name, topics, isOrdered: ordered, isPaused: paused, oldestMs, ...others } = summary;
-  const { maxAttempts, maxInFlight, owner, depth, inFlight, retrying, deadLetters } = others;
+function groupView({ group: name, oldestMs, ...others }: Group): z.output<typeof groupSchema> {
+  const { topics, ordered, maxAttempts, maxInFlight, paused, owner, depth, inFlight, retrying, deadLetters } = others;
   const oldestAt = oldestMs === null ? null : new Date(oldestMs).toISOString();
   const figures = { owner, depth, oldestAt, inFlight, retrying, deadLetters };
   return { name, topics, ordered, maxAttempts, maxInFlight, paused, ...figures };

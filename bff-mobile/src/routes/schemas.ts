@@ -1,6 +1,7 @@
 import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
 import { jsonSchemaSchema, type SchemaInfo } from '@grapevine/shared/contracts/message-schema.ts';
 import { draftSchema, tokenSchema } from '@grapevine/shared/contracts/node-api.ts';
+import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { nameInSegment } from '@grapevine/shared/contracts/topic-name.ts';
 import { patternSegmentSchema, topicPatternSchema } from '@grapevine/shared/contracts/topic-pattern.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
@@ -54,12 +55,12 @@ export const schemaEndpoints = [
     tag: 'schemas',
     summary: 'List schemas',
     description: 'The schemas that cover a topic which the caller may read or write, in byte order of their patterns.',
-    scope: ['messages:read', 'messages:write'],
+    scope: operations.listSchemas.scope,
     parameters: [tokenParameter, ifNoneMatch],
     responses: content('The patterns that have a schema.', { name: 'SchemaList', of: schemaListSchema }),
     errors: ['INVALID_CURSOR', 'NOT_YET'],
     async handle({ request, caller }, { cluster }) {
-      const items = await cluster.schemas(caller, requiredConsistency(request));
+      const { items } = await cluster.call(caller, 'listSchemas', { consistency: requiredConsistency(request) });
       return { body: { items: items.map(infoOf) } };
     },
   }),
@@ -71,7 +72,7 @@ export const schemaEndpoints = [
     summary: 'Set a schema',
     description:
       'Messages to topics that the pattern selects must then match this JSON Schema. If several patterns select a topic, only the most specific one applies. A schema that could reject messages which the current one accepts is refused, unless `force` is set.',
-    scope: 'cluster:admin',
+    scope: operations.setSchema.scope,
     parameters: [patternParameter, earlierToken],
     query: setSchemaQuerySchema,
     body: {
@@ -92,7 +93,12 @@ export const schemaEndpoints = [
     async handle({ request, caller, query, body: schema }, { cluster }) {
       const pattern = patternOf(request);
       const joined = tokenJoiner(request);
-      const changed = await cluster.setSchema(caller, { pattern, schema, ...query }, requiredConsistency(request));
+      const changed = await cluster.call(caller, 'setSchema', {
+        pattern,
+        schema,
+        ...query,
+        consistency: requiredConsistency(request),
+      });
       const { version, heldBy, warnings } = changed;
       const token = joined(changed.token);
       return { headers: { [consistencyHeader]: token }, body: { pattern, version, heldBy, token, warnings } };
@@ -105,7 +111,7 @@ export const schemaEndpoints = [
     tag: 'schemas',
     summary: 'Read a schema',
     description: 'The JSON Schema for a pattern, or the one that applies to a topic.',
-    scope: ['messages:read', 'messages:write'],
+    scope: operations.readSchema.scope,
     parameters: [patternParameter, tokenParameter, ifNoneMatch],
     responses: content(
       'The schema.',
@@ -116,7 +122,7 @@ export const schemaEndpoints = [
     errors: ['INVALID_CURSOR', 'NOT_FOUND', 'NOT_YET'],
     async handle({ request, caller }, { cluster }) {
       const pattern = patternOf(request);
-      const found = await cluster.schema(caller, pattern, requiredConsistency(request));
+      const found = await cluster.find(caller, 'readSchema', { pattern, consistency: requiredConsistency(request) });
       if (found === undefined) throw new GrapevineError('NOT_FOUND', `No schema applies to ${pattern}.`);
       const headers = {
         'grapevine-schema-version': String(found.version),
@@ -132,7 +138,7 @@ export const schemaEndpoints = [
     tag: 'schemas',
     summary: 'Check a message',
     description: 'Whether a message with this body would be accepted. Nothing is published.',
-    scope: ['messages:read', 'messages:write'],
+    scope: operations.checkBody.scope,
     parameters: [patternParameter],
     body: { name: 'MessageToCheck', of: checkBodySchema, example: { body: '{"crates":4}' } },
     responses: [
@@ -145,7 +151,7 @@ export const schemaEndpoints = [
     ],
     errors: [...bodyErrors, 'NOT_FOUND', 'SCHEMA_MISMATCH'],
     async handle({ request, caller, body: { body } }, { cluster }) {
-      return { body: infoOf(await cluster.checkBody(caller, patternOf(request), body)) };
+      return { body: infoOf(await cluster.call(caller, 'checkBody', { pattern: patternOf(request), body })) };
     },
   }),
   endpoint({
@@ -155,7 +161,7 @@ export const schemaEndpoints = [
     tag: 'schemas',
     summary: 'Remove a schema',
     description: 'Removes the schema for exactly this pattern. A repeated request has the same result.',
-    scope: 'cluster:admin',
+    scope: operations.setSchema.scope,
     parameters: [patternParameter, earlierToken],
     query: writeQuerySchema,
     responses: [{ status: 204, description: 'The change is on disk.', headers: ['Grapevine-Consistency'] }],
@@ -163,7 +169,11 @@ export const schemaEndpoints = [
     async handle({ request, caller, query }, { cluster }) {
       const pattern = patternOf(request);
       const joined = tokenJoiner(request);
-      const { token } = await cluster.setSchema(caller, { pattern, ...query }, requiredConsistency(request));
+      const { token } = await cluster.call(caller, 'setSchema', {
+        pattern,
+        ...query,
+        consistency: requiredConsistency(request),
+      });
       return { status: 204, headers: { [consistencyHeader]: joined(token) } };
     },
   }),

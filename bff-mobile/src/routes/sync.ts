@@ -1,6 +1,7 @@
 import { expected } from '@grapevine/shared/contracts/expected.ts';
 import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
 import { hashSchema, tokenSchema } from '@grapevine/shared/contracts/node-api.ts';
+import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { topicNameSchema } from '@grapevine/shared/contracts/topic-name.ts';
 import { wholeNumber } from '@grapevine/shared/contracts/whole-number.ts';
 import { z } from 'zod';
@@ -58,7 +59,7 @@ export const syncEndpoints = [
     summary: 'Fetch new messages',
     description:
       'Messages that the client has not received yet, from any node. Send the last `token` as `since`; without it, the response starts with the oldest messages. If `more` is true, send the next request immediately. With `wait`, the response is delayed until there are new messages, at most for this many seconds.',
-    scope: 'messages:read',
+    scope: operations.sync.scope,
     parameters: [tokenParameter, ifNoneMatch],
     query: syncQuerySchema,
     responses: content(
@@ -70,7 +71,7 @@ export const syncEndpoints = [
     async handle({ request, caller, query: { wait, since, newestPerKey, topics = [], ...query } }, ports) {
       const required = requiredConsistency(request);
       const read = (from: string | undefined, consistency: string | undefined) =>
-        ports.cluster.sync(caller, {
+        ports.cluster.call(caller, 'sync', {
           ...query,
           topics,
           newestPerKey: newestPerKey === 'true',

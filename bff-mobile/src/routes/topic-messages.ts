@@ -2,6 +2,7 @@ import { decodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
 import { encodeCursor } from '@grapevine/shared/contracts/cursor.ts';
 import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
 import { tokenSchema } from '@grapevine/shared/contracts/node-api.ts';
+import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { topicOfSegment, topicSegmentSchema } from '@grapevine/shared/contracts/topic-name.ts';
 import type { BffRequest } from '@grapevine/shared/http/bff-server.ts';
 import { z } from 'zod';
@@ -65,7 +66,7 @@ export const pageEndpoints = [
     summary: 'Read a topic',
     description:
       'A page in topic order, newest last, for both directions. Without a cursor, reading starts at the oldest message and goes forward; `before=end` starts at the newest and goes backward. Pass `next` as `after` or `before` to continue in the same direction. Reading forward returns every message once, even while others write: messages that reached a node late come at the start of a page.',
-    scope: 'messages:read',
+    scope: operations.readPage.scope,
     parameters: [topicParameter, tokenParameter, ifNoneMatch],
     query: messagesQuerySchema,
     responses: content(
@@ -85,7 +86,7 @@ export const pageEndpoints = [
     summary: 'Read the current state of a topic',
     description:
       'The newest message of each `key`, in pages like those of all messages. A message with an empty body ends its key, which is then no longer part of the state; messages without a key never are. Send the `Grapevine-Consistency` of each page with the request for the next one. If a key changes meanwhile, its new message follows on a later page and replaces the earlier one.',
-    scope: 'messages:read',
+    scope: operations.readState.scope,
     parameters: [topicParameter, tokenParameter, ifNoneMatch],
     query: messagesQuerySchema,
     responses: content(

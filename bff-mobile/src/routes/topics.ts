@@ -1,5 +1,6 @@
 import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
 import { hashSchema, type Topic } from '@grapevine/shared/contracts/node-api.ts';
+import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { hlcHexMs } from '@grapevine/shared/log/hlc.ts';
 import { z } from 'zod';
 import { sharedPage } from '../cache-headers.ts';
@@ -27,7 +28,7 @@ export const topicEndpoints = [
     tag: 'topics',
     summary: 'List topics',
     description: 'Topics with messages, in byte order of their names. Pass `next` as `after` to get the next page.',
-    scope: 'messages:read',
+    scope: operations.listTopics.scope,
     parameters: [tokenParameter, ifNoneMatch],
     query: namesQuerySchema,
     responses: content(
@@ -38,7 +39,7 @@ export const topicEndpoints = [
     ),
     errors: [...readErrors, 'INVALID_CURSOR', 'NOT_YET'],
     async handle({ request, caller, query }, { cluster }) {
-      const { items, next, token } = await cluster.topics(caller, {
+      const { items, next, token } = await cluster.call(caller, 'listTopics', {
         ...query,
         consistency: requiredConsistency(request),
       });

@@ -35,7 +35,7 @@ const pairStates: Readonly<Record<PairStateName, PairState>> = {
 export function clusterService(cluster: ClusterClient): ServiceImpl<typeof Cluster> {
   return {
     async consistency(_request, context) {
-      const { verdict, nodes, pairs } = await consistencyReport(cluster, callerOf(context, 'cluster:read'));
+      const { verdict, nodes, pairs } = await consistencyReport(cluster, callerOf(context, 'heads'));
       return {
         verdict: verdicts[verdict],
         nodes: nodes.map(({ name, origin, state, reachable, root, messages, trouble }) => ({
@@ -51,10 +51,10 @@ export function clusterService(cluster: ClusterClient): ServiceImpl<typeof Clust
       };
     },
     async compare({ a, b }, context) {
-      const caller = callerOf(context, 'cluster:read');
+      const caller = callerOf(context, 'compare');
       if (a === '' || b === '')
         throw new GrapevineError('INVALID_ARGUMENT', 'Expected the names of two nodes, a and b.');
-      const { verdict, behindBy, aheadBy, origins } = await cluster.compare(caller, a, b);
+      const { verdict, behindBy, aheadBy, origins } = await cluster.callAt(caller, a, 'compare', { peer: b });
       return {
         verdict: pairStates[verdict],
         behindBy: BigInt(behindBy),

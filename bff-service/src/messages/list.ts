@@ -30,7 +30,7 @@ export async function listMessages(
   context: HandlerContext,
   request: MessagesListRequest,
 ): Promise<MessageInitShape<typeof MessagesListResponseSchema>> {
-  const caller = callerOf(context, 'messages:read');
+  const caller = callerOf(context, 'readPage');
   const topic = requireTopicName(request.topic);
   const { limit, key } = parseInput(querySchema, { limit: given(request.limit), key: request.key }, 'request');
   const [after, before] = [given(request.after), given(request.before)];
@@ -50,7 +50,7 @@ export async function listMessages(
     consistency: readToken(request.consistencyToken),
   });
   const page = (direction === 'forward' ? beginningOf : endOf)(found, context);
-  const { start: startCursor = '', end: endCursor = '' } = pageCursors(page, direction, after);
+  const { start: startCursor = '', end: endCursor = '' } = pageCursors(page, direction);
   const { hasPrevious, hasNext } = page;
   return {
     messages: page.items.map(messageView),

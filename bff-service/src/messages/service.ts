@@ -15,16 +15,16 @@ import { subscribe } from './subscribe.ts';
 export function messagesService(ports: StreamPorts): ServiceImpl<typeof Messages> {
   const { cluster } = ports;
   return {
-    publish: (request, context) => publish(cluster, callerOf(context, 'messages:write'), request),
-    publishStream: (requests, context) => publishStream(ports, callerOf(context, 'messages:write'), requests),
+    publish: (request, context) => publish(cluster, callerOf(context, 'publish'), request),
+    publishStream: (requests, context) => publishStream(ports, callerOf(context, 'publish'), requests),
     async get({ id, consistencyToken }, context) {
-      const caller = callerOf(context, 'messages:read');
+      const caller = callerOf(context, 'readMessage');
       parseInput(hashSchema, id, 'id');
       const message = await cluster.message(caller, id, readToken(consistencyToken));
       if (message === undefined) throw new GrapevineError('NOT_FOUND', `There is no message ${id}.`);
       return { message: messageView(message) };
     },
     list: (request, context) => listMessages(cluster, context, request),
-    subscribe: (request, context) => subscribe(ports, callerOf(context, 'messages:read'), request, cutterOf(context)),
+    subscribe: (request, context) => subscribe(ports, callerOf(context, 'stream'), request, cutterOf(context)),
   };
 }

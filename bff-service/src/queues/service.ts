@@ -1,13 +1,14 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import type { ServiceImpl } from '@connectrpc/connect';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
+import type { ResponseOf } from '@grapevine/shared/contracts/operations.ts';
 import {
   extendRequestSchema,
-  type GroupReport,
-  type GroupSummary,
+  type Group,
   groupSettingsSchema,
   leaseRequestSchema,
   replayRequestSchema,
+  withNodeNames,
 } from '@grapevine/shared/contracts/queue-api.ts';
 import { parseInput } from '@grapevine/shared/http/parse.ts';
 import { z } from 'zod';
@@ -26,65 +27,71 @@ const partSchema = z.object({
 
 /** The methods of `grapevine.v1.Queues`. Nodes check the permissions for the group and its topics. */
 export function queuesService(ports: StreamPorts): ServiceImpl<typeof Queues> {
-  const { queues } = ports.cluster;
+  const { cluster } = ports;
   return {
-    work: (requests, context) => work(ports, callerOf(context, 'queues:work'), requests),
+    work: (requests, context) => work(ports, callerOf(context, 'work'), requests),
     async define({ group, topics, ordered, maxAttempts, maxInFlight, paused, skipBeforeMs }, context) {
-      const caller = callerOf(context, 'queues:work');
-      const settings = {
+      const caller = callerOf(context, 'defineGroup');
+      const settings = withNodeNames({
         topics: topics.length === 0 ? undefined : topics,
-        isOrdered: ordered,
+        ordered,
         maxAttempts: given(maxAttempts),
         maxInFlight: given(maxInFlight),
-        isPaused: paused,
+        paused,
         skipBeforeMs: given(Number(skipBeforeMs)),
-      };
-      await queues.define(caller, groupOf(group), parseInput(groupSettingsSchema, settings, 'request'));
+      });
+      await cluster.call(caller, 'defineGroup', {
+        group: groupOf(group),
+        ...parseInput(groupSettingsSchema, settings, 'request'),
+      });
       return {};
     },
     async remove({ group }, context) {
-      await queues.remove(callerOf(context, 'queues:work'), groupOf(group));
+      await cluster.call(callerOf(context, 'removeGroup'), 'removeGroup', { group: groupOf(group) });
       return {};
     },
     async replay({ group, fromMs }, context) {
-      const caller = callerOf(context, 'queues:work');
+      const caller = callerOf(context, 'replayGroup');
       const request = parseInput(replayRequestSchema, { fromMs: Number(fromMs) }, 'request');
-      await queues.replay(caller, groupOf(group), request);
+      await cluster.call(caller, 'replayGroup', { group: groupOf(group), ...request });
       return {};
     },
     async lease({ group, count, waitMs }, context) {
-      const caller = callerOf(context, 'queues:work');
+      const caller = callerOf(context, 'lease');
       const wait = parseInput(leaseRequestSchema, { count: given(count), waitMs }, 'request');
       const jobs = await waitForJobs(ports, caller, groupOf(group), wait);
       return { jobs: jobs.map(jobView) };
     },
     async settle({ group, settlements }, context) {
-      const caller = callerOf(context, 'queues:work');
-      const { results } = await queues.settle(caller, groupOf(group), { settlements: settlementsOf(settlements) });
+      const caller = callerOf(context, 'settle');
+      const { results } = await cluster.call(caller, 'settle', {
+        group: groupOf(group),
+        settlements: settlementsOf(settlements),
+      });
       return { results: results.map(resultView) };
     },
     async extend({ group, receipts }, context) {
-      const caller = callerOf(context, 'queues:work');
+      const caller = callerOf(context, 'extend');
       const request = parseInput(extendRequestSchema, { receipts }, 'request');
-      const { leaseMs } = await queues.extend(caller, groupOf(group), request.receipts);
+      const { leaseMs } = await cluster.call(caller, 'extend', { group: groupOf(group), ...request });
       return { leaseMs: leaseMs.map(Math.floor) };
     },
     async inspect({ group, limit, after }, context) {
-      const caller = callerOf(context, 'queues:work');
+      const caller = callerOf(context, 'inspectGroup');
       const part = parseInput(partSchema, { limit: given(limit), after: given(after) }, 'request');
-      return reportView(await queues.inspect(caller, groupOf(group), part));
+      return reportView(await cluster.call(caller, 'inspectGroup', { group: groupOf(group), ...part }));
     },
     async listGroups({ limit, after }, context) {
-      const caller = callerOf(context, 'queues:work');
+      const caller = callerOf(context, 'listGroups');
       const part = parseInput(partSchema, { limit: given(limit), after: given(after) }, 'request');
-      const { groups, next } = await queues.list(caller, part);
+      const { groups, next } = await cluster.call(caller, 'listGroups', part);
       return { groups: groups.map(groupView), next: next ?? '' };
     },
   };
 }
 
-function reportView(report: GroupReport): MessageInitShape<typeof InspectResponseSchema> {
-  const { isOrdered: ordered, maxAttempts, maxInFlight, inFlight, unsettled, next } = report;
+function reportView(report: ResponseOf<'inspectGroup'>): MessageInitShape<typeof InspectResponseSchema> {
+  const { ordered, maxAttempts, maxInFlight, inFlight, unsettled, next } = report;
   return {
     ...figuresOf(report),
     ordered,
@@ -99,11 +106,11 @@ function reportView(report: GroupReport): MessageInitShape<typeof InspectRespons
   };
 }
 
-function groupView(summary: GroupSummary): MessageInitShape<typeof GroupSchema> {
+function groupView(summary: Group): MessageInitShape<typeof GroupSchema> {
   return { ...figuresOf(summary), name: summary.group };
 }
 
-function figuresOf({ topics, isPaused: paused, owner, depth, oldestMs, retrying, deadLetters }: GroupSummary) {
+function figuresOf({ topics, paused, owner, depth, oldestMs, retrying, deadLetters }: Group) {
   return {
     topics,
     paused,

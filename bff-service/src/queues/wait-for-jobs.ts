@@ -10,7 +10,7 @@ const jobsWithinMs = 1_000;
  * Leases jobs. Returns none if the worker has left or the service stops meanwhile. Jobs that are on their way by then are handed back.
  */
 export async function waitForJobs(
-  { cluster: { queues }, clock, closing }: StreamPorts,
+  { cluster, clock, closing }: StreamPorts,
   worker: Caller,
   group: string,
   wait: LeaseRequestInput,
@@ -26,9 +26,9 @@ export async function waitForJobs(
   };
   for (const end of ends) end.addEventListener('abort', abortSoon);
   try {
-    const { jobs } = await queues.lease({ ...worker, signal: call.signal }, group, wait);
+    const { jobs } = await cluster.call({ ...worker, signal: call.signal }, 'lease', { group, ...wait });
     if (!hasEnded()) return jobs;
-    await handBack(queues, worker, group, jobs);
+    await handBack(cluster, worker, group, jobs);
     return [];
   } catch (error) {
     if (hasEnded()) return [];

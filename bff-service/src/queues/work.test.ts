@@ -87,7 +87,7 @@ test('a worker that waits for jobs gets none when the service stops', { timeout:
   t.after(() => stopping.stop());
   const waiting = Promise.withResolvers<void>();
   // Like a node without jobs.
-  t.mock.method(stopping.client.queues, 'lease', async ({ signal }) => {
+  t.mock.method(stopping.client, 'call', async ({ signal }) => {
     waiting.resolve();
     await once(signal, 'abort');
     throw signal.reason;
@@ -134,10 +134,12 @@ for (const [end, run] of Object.entries(ends)) {
     const leased = Promise.withResolvers<void>();
     // Beforehand, because the service waits only a second for a response, and a busy machine can use that up.
     const worker = { identity: { subject: 'ada', scopes } };
-    const response = await own.client.queues.lease(worker, 'left', { count: 2, waitMs: 20_000 });
+    const response = await own.client.call(worker, 'lease', { group: 'left', count: 2, waitMs: 20_000 });
     assert.equal(response.jobs.length, 2);
     // The node has granted the jobs, and its response is slow.
-    t.mock.method(own.client.queues, 'lease', async (caller) => {
+    const call = own.client.call.bind(own.client);
+    t.mock.method(own.client, 'call', async (caller, operation, request) => {
+      if (operation !== 'lease') return call(caller, operation, request);
       leased.resolve();
       await pause(200, undefined, { signal: caller.signal });
       return response;
@@ -162,6 +164,6 @@ test('jobs that a failed stream has not sent yet are handed back', async () => {
   const responses = work(ports, caller, requests);
   await until('a job arrives', async () => (await responses.next()).value.job);
   await responses.return();
-  const inFlight = async () => (await service.client.queues.inspect(caller, 'cut', { limit: 1 })).inFlight;
+  const inFlight = async () => (await service.client.call(caller, 'inspectGroup', { group: 'cut', limit: 1 })).inFlight;
   await until('only that job is in flight', async () => (await inFlight()) === 1, 10_000);
 });

@@ -24,7 +24,7 @@ export async function* work(
   requests: AsyncIterable<WorkRequest>,
 ): AsyncGenerator<Response, void, undefined> {
   const { closing } = ports;
-  const { queues } = ports.cluster;
+  const { cluster } = ports;
   const { readable, writable } = new TransformStream<Response, Response>();
   const writer = writable.getWriter();
   const ended = new AbortController();
@@ -61,8 +61,8 @@ export async function* work(
       if (settlements.length === 0) continue;
       const { results, jobs } =
         count === 0
-          ? { ...(await queues.settle(client, group, { settlements })), jobs: [] }
-          : await queues.work(client, group, { settlements, count });
+          ? { ...(await cluster.call(client, 'settle', { group, settlements })), jobs: [] }
+          : await cluster.call(client, 'work', { group, settlements, count });
       const settled = reported.map(({ receipt }, i) => ({ receipt, result: resultView(results[i]) }));
       await send(ports, delivery, jobs, { settled });
       credits.add(count - jobs.length);
@@ -168,7 +168,7 @@ async function send(
       sent++;
     }
   } finally {
-    await handBack(cluster.queues, worker, group, jobs.slice(sent));
+    await handBack(cluster, worker, group, jobs.slice(sent));
   }
 }
 

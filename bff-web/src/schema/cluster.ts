@@ -2,6 +2,7 @@ import { systemClock } from '@grapevine/shared/clock.ts';
 import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
 import { type ConsistencyReport, consistencyReport } from '@grapevine/shared/cluster-client/consistency-report.ts';
 import { pause } from '@grapevine/shared/cluster-client/pause.ts';
+import { operations } from '@grapevine/shared/contracts/operations.ts';
 import type { GraphContext } from '../graph-context.ts';
 import { builder, type FieldRules } from './builder.ts';
 import { ComparisonType } from './comparison.ts';
@@ -55,12 +56,12 @@ const ClusterType = builder.objectRef<ClusterSnapshot>('Cluster').implement({
       type: ComparisonType,
       description: 'Compares two nodes by name; `a` does the comparison and verifies the signatures of `b`.',
       args: { a: t.arg.id({ required: true }), b: t.arg.id({ required: true }) },
-      resolve: (_look, { a, b }, { cluster, caller }) => cluster.compare(caller, a, b),
+      resolve: (_look, { a, b }, { cluster, caller }) => cluster.callAt(caller, a, 'compare', { peer: b }),
     }),
   }),
 });
 
-const rules: FieldRules = { scope: 'cluster:read', cost: reportCost };
+const rules: FieldRules = { scope: operations.heads.scope, cost: reportCost };
 
 builder.queryField('cluster', (t) =>
   t.field({

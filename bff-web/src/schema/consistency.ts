@@ -51,7 +51,7 @@ export const ClusterNodeType = builder.objectRef<NodeReport>('ClusterNode').impl
       description: 'The signed head of every log that the node has; null if it does not respond.',
       extensions: { ...headRules },
       resolve: async ({ name, reachable }, _args, { cluster, caller }) =>
-        reachable ? (await cluster.heads(caller, name)).heads : null,
+        reachable ? (await cluster.callAt(caller, name, 'heads', {})).heads : null,
     }),
     forkEvidence: t.field({
       type: [ForkType],
@@ -59,7 +59,7 @@ export const ClusterNodeType = builder.objectRef<NodeReport>('ClusterNode').impl
       description: 'All forks that the node has recorded, open ones first; null if it does not respond.',
       extensions: { ...headRules },
       resolve: async ({ name, reachable }, _args, { cluster, caller }) =>
-        reachable ? [...(await cluster.forks(caller, name))] : null,
+        reachable ? (await cluster.callAt(caller, name, 'forks', {})).forks : null,
     }),
     messages: t.expose('messages', { type: 'BigInt', nullable: true, description: 'Total number of messages.' }),
     catchUp: t.expose('catchUp', {

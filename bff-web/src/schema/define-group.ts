@@ -1,4 +1,4 @@
-import { groupSettingsSchema, replayRequestSchema } from '@grapevine/shared/contracts/queue-api.ts';
+import { groupSettingsSchema, replayRequestSchema, withNodeNames } from '@grapevine/shared/contracts/queue-api.ts';
 import { parseInput } from '@grapevine/shared/http/parse.ts';
 import { builder } from './builder.ts';
 import { groupOf, QueueGroupType, queueRules } from './queue-group.ts';
@@ -27,17 +27,21 @@ builder.mutationFields((t) => ({
       }),
     },
     extensions: { ...queueRules, cost: 10 },
-    resolve: async (_root, { name, ...args }, { cluster: { queues }, caller }) => {
-      const settings = {
+    resolve: async (_root, { name, ...args }, { cluster, caller }) => {
+      const group = groupOf(name);
+      const given = withNodeNames({
         topics: args.topics ?? undefined,
-        isOrdered: args.ordered ?? undefined,
+        ordered: args.ordered ?? undefined,
         maxAttempts: args.maxAttempts ?? undefined,
         maxInFlight: args.maxInFlight ?? undefined,
-        isPaused: args.paused ?? undefined,
+        paused: args.paused ?? undefined,
         skipBeforeMs: args.skipBefore?.getTime(),
-      };
-      await queues.define(caller, groupOf(name), parseInput(groupSettingsSchema, settings, 'defineQueueGroup'));
-      return queues.inspect(caller, name, { limit: 1 });
+      });
+      await cluster.call(caller, 'defineGroup', {
+        group,
+        ...parseInput(groupSettingsSchema, given, 'defineQueueGroup'),
+      });
+      return cluster.call(caller, 'inspectGroup', { group: name, limit: 1 });
     },
   }),
   removeQueueGroup: t.field({
@@ -46,8 +50,8 @@ builder.mutationFields((t) => ({
       'Removes a group and returns its name. Its messages are not delivered any more, and retention can erase them. Its workers get `NO_GROUP` until it is defined again; it then starts as a new group.',
     args: { name: t.arg.string({ required: true }) },
     extensions: { ...queueRules, cost: 10 },
-    resolve: async (_root, { name }, { cluster: { queues }, caller }) => {
-      await queues.remove(caller, groupOf(name));
+    resolve: async (_root, { name }, { cluster, caller }) => {
+      await cluster.call(caller, 'removeGroup', { group: groupOf(name) });
       return name;
     },
   }),
@@ -56,10 +60,10 @@ builder.mutationFields((t) => ({
     description: 'Delivers every message once more that was published since a time, as if it had never been delivered.',
     args: { name: t.arg.string({ required: true }), from: t.arg({ type: 'DateTime', required: true }) },
     extensions: { ...queueRules, cost: 10 },
-    resolve: async (_root, { name, from }, { cluster: { queues }, caller }) => {
+    resolve: async (_root, { name, from }, { cluster, caller }) => {
       const request = parseInput(replayRequestSchema, { fromMs: from.getTime() }, 'replayQueueGroup');
-      await queues.replay(caller, groupOf(name), request);
-      return queues.inspect(caller, name, { limit: 1 });
+      await cluster.call(caller, 'replayGroup', { group: groupOf(name), ...request });
+      return cluster.call(caller, 'inspectGroup', { group: name, limit: 1 });
     },
   }),
 }));

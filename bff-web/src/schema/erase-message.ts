@@ -1,5 +1,6 @@
 import { decodeToken, joinTokens } from '@grapevine/shared/contracts/consistency-token.ts';
 import { eraseRequestSchema } from '@grapevine/shared/contracts/node-api.ts';
+import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { parseInput } from '@grapevine/shared/http/parse.ts';
 import { builder, type FieldRules } from './builder.ts';
 
@@ -19,7 +20,7 @@ const ErasePayloadType = builder.objectRef<ErasePayload>('ErasePayload').impleme
   }),
 });
 
-const rules: FieldRules = { scope: 'messages:erase' };
+const rules: FieldRules = { scope: operations.erase.scope };
 
 builder.mutationField('eraseMessage', (t) =>
   t.field({

@@ -1,5 +1,6 @@
 import { type ForgetReport, forgetNode } from '@grapevine/shared/cluster-client/forget-node.ts';
 import type { MissingLog } from '@grapevine/shared/contracts/forget.ts';
+import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { nodeNameSchema } from '@grapevine/shared/contracts/repair.ts';
 import { parseInput } from '@grapevine/shared/http/parse.ts';
 import { builder, type FieldRules } from './builder.ts';
@@ -31,7 +32,7 @@ const ForgetReportType = builder.objectRef<ForgetReport>('ForgetReport').impleme
 });
 
 /** Every node is asked three times at most. */
-const rules: FieldRules = { scope: 'cluster:admin', cost: 50 };
+const rules: FieldRules = { scope: operations.forget.scope, cost: 50 };
 
 builder.mutationField('forget', (t) =>
   t.field({

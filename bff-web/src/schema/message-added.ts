@@ -1,4 +1,5 @@
 import type { MessageEvent } from '@grapevine/shared/cluster-client/message-stream.ts';
+import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { requireTopicName } from '@grapevine/shared/contracts/topic-name.ts';
 import { builder, type FieldRules } from './builder.ts';
 import { MessageType } from './message.ts';
@@ -13,7 +14,7 @@ const MessageEventType = builder.objectRef<MessageEvent>('MessageEvent').impleme
   }),
 });
 
-const rules: FieldRules = { scope: 'messages:read' };
+const rules: FieldRules = { scope: operations.stream.scope };
 
 builder.subscriptionField('messageAdded', (t) =>
   t.field({

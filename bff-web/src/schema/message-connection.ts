@@ -1,5 +1,6 @@
 import { messageCursor } from '@grapevine/shared/contracts/cursor.ts';
 import type { Message, MessagesResponse } from '@grapevine/shared/contracts/node-api.ts';
+import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { pageCursors } from '@grapevine/shared/contracts/page-cursors.ts';
 import { requireTopicName } from '@grapevine/shared/contracts/topic-name.ts';
 import type { GraphContext } from '../graph-context.ts';
@@ -37,7 +38,7 @@ export const MessageConnectionType = builder.objectRef<MessagePage>('MessageConn
     pageInfo: t.field({
       type: builder.pageInfoRef(),
       resolve: (page) => {
-        const { start = null, end = null } = pageCursors(page, page.direction, page.after);
+        const { start = null, end = null } = pageCursors(page, page.direction);
         return { hasNextPage: page.hasNext, hasPreviousPage: page.hasPrevious, startCursor: start, endCursor: end };
       },
     }),
@@ -57,7 +58,7 @@ export async function readMessages(topic: string, args: PageArguments, context: 
   return { ...page, direction: asked.direction, after: asked.after };
 }
 
-const rules: FieldRules = { scope: 'messages:read', standsWithTopics: true, argumentCosts: filterCosts };
+const rules: FieldRules = { scope: operations.readPage.scope, standsWithTopics: true, argumentCosts: filterCosts };
 
 builder.queryField('messages', (t) =>
   t.field({

@@ -4,6 +4,7 @@ import {
   type SchemaResponse,
   setSchemaRequestSchema,
 } from '@grapevine/shared/contracts/message-schema.ts';
+import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { topicPatternSchema } from '@grapevine/shared/contracts/topic-pattern.ts';
 import { parseInput } from '@grapevine/shared/http/parse.ts';
 import { hlcHexMs } from '@grapevine/shared/log/hlc.ts';
@@ -46,17 +47,16 @@ const SetSchemaPayloadType = builder.objectRef<SetSchemaPayload>('SetMessageSche
   }),
 });
 
-const reading: FieldRules = { scope: ['messages:read', 'messages:write'] };
-const changing: FieldRules = { scope: 'cluster:admin' };
+const reading: FieldRules = { scope: operations.readSchema.scope };
+const changing: FieldRules = { scope: operations.setSchema.scope };
 
 builder.queryFields((t) => ({
   messageSchemas: t.field({
     type: [MessageSchemaType],
     description: 'The schemas that cover a topic which the caller may read or write, in byte order of their patterns.',
     extensions: { ...reading, items: 20 },
-    resolve: async (_root, _args, { cluster, caller, consistency }) => [
-      ...(await cluster.schemas(caller, consistency)),
-    ],
+    resolve: async (_root, _args, { cluster, caller, consistency }) =>
+      (await cluster.call(caller, 'listSchemas', { consistency })).items,
   }),
   messageSchema: t.field({
     type: MessageSchemaType,
@@ -75,7 +75,8 @@ builder.queryFields((t) => ({
       body: t.arg.string({ required: true }),
     },
     extensions: { ...reading },
-    resolve: (_root, { pattern, body }, { cluster, caller }) => cluster.checkBody(caller, patternOf(pattern), body),
+    resolve: (_root, { pattern, body }, { cluster, caller }) =>
+      cluster.call(caller, 'checkBody', { pattern: patternOf(pattern), body }),
   }),
 }));
 
@@ -116,14 +117,14 @@ async function change(args: Readonly<Record<string, unknown>>, context: GraphCon
   const { cluster, caller, consistency, reportToken } = context;
   const given = Object.fromEntries(Object.entries(args).filter(([, value]) => value !== null));
   const request = parseInput(setSchemaRequestSchema, given, 'schema');
-  const { token, ...result } = await cluster.setSchema(caller, request, consistency);
+  const { token, ...result } = await cluster.call(caller, 'setSchema', { ...request, consistency });
   const joined = joinTokens(token, consistency === undefined ? undefined : decodeToken(consistency));
   reportToken(joined);
   return { ...result, consistencyToken: joined };
 }
 
 function find(pattern: string, { cluster, caller, consistency }: GraphContext): Promise<SchemaResponse | undefined> {
-  return cluster.schema(caller, patternOf(pattern), consistency);
+  return cluster.find(caller, 'readSchema', { pattern: patternOf(pattern), consistency });
 }
 
 function patternOf(text: string): string {

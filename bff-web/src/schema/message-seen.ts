@@ -1,4 +1,5 @@
 import type { Sighting } from '@grapevine/shared/cluster-client/sightings.ts';
+import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { requireTopicName } from '@grapevine/shared/contracts/topic-name.ts';
 import { builder, type FieldRules } from './builder.ts';
 
@@ -19,7 +20,7 @@ const SightingType = builder.objectRef<Sighting>('Sighting').implement({
 });
 
 /** Cost of a stream from every node. */
-const rules: FieldRules = { scope: 'cluster:read', cost: 50 };
+const rules: FieldRules = { scope: operations.members.scope, cost: 50 };
 
 builder.subscriptionField('messageSeen', (t) =>
   t.field({

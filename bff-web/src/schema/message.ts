@@ -2,6 +2,7 @@ import { hashSchema } from '@grapevine/shared/contracts/identifiers.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { defaultContentType } from '@grapevine/shared/contracts/media-type.ts';
 import type { Draft, EveryField, Message, PublicMessage } from '@grapevine/shared/contracts/message.ts';
+import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { parseInput } from '@grapevine/shared/http/parse.ts';
 import { hlcHexMs } from '@grapevine/shared/log/hlc.ts';
 import { topicRule } from '@grapevine/shared/log/topic-syntax.ts';
@@ -61,7 +62,7 @@ export const draftFields = (t: PothosSchemaTypes.InputFieldBuilder<typeof builde
     }),
   }) satisfies EveryField<Draft>;
 
-const readRules: FieldRules = { scope: 'messages:read' };
+const readRules: FieldRules = { scope: operations.readMessage.scope };
 
 builder.queryField('message', (t) =>
   t.field({

@@ -1,5 +1,6 @@
 import { fromBase64Url, toBase64Url } from '@grapevine/shared/contracts/base64url.ts';
 import { hashSchema, type Message, type Topic } from '@grapevine/shared/contracts/node-api.ts';
+import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { requireTopicName } from '@grapevine/shared/contracts/topic-name.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { builder, type FieldRules } from './builder.ts';
@@ -23,7 +24,7 @@ function topicOfId(id: string): string | undefined {
   return text.startsWith(topicPrefix) ? text.slice(topicPrefix.length) : undefined;
 }
 
-const rules: FieldRules = { scope: 'messages:read' };
+const rules: FieldRules = { scope: operations.readMessage.scope };
 
 builder.queryField('node', (t) =>
   t.field({
@@ -35,7 +36,7 @@ builder.queryField('node', (t) =>
     resolve: async (_root, { id }, { cluster, caller, consistency, loaders }) => {
       if (hashSchema.safeParse(id).success) return loaders.messages.load(id);
       const name = topicOfId(id);
-      if (name !== undefined) return cluster.topic(caller, requireTopicName(name), consistency);
+      if (name !== undefined) return cluster.find(caller, 'readTopic', { topic: requireTopicName(name), consistency });
       throw new GrapevineError('INVALID_ARGUMENT', 'Expected an id exactly as it was received.');
     },
   }),

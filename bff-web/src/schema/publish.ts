@@ -3,6 +3,7 @@ import { ofOne } from '@grapevine/shared/cluster-client/of-one.ts';
 import { decodeToken, joinTokens } from '@grapevine/shared/contracts/consistency-token.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { type Draft, draftSchema, type Message } from '@grapevine/shared/contracts/message.ts';
+import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { fewDrafts, type PublishResult, publishRequestSchema } from '@grapevine/shared/contracts/publish.ts';
 import { requireTopicName } from '@grapevine/shared/contracts/topic-name.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
@@ -55,7 +56,7 @@ const PublishPayloadType = builder.objectRef<PublishPayload>('PublishPayload').i
   }),
 });
 
-const rules: FieldRules = { scope: 'messages:write' };
+const rules: FieldRules = { scope: operations.publish.scope };
 const batchRules: FieldRules = { ...rules, items: limits.publishBatch };
 
 builder.mutationFields((t) => ({

@@ -1,23 +1,24 @@
-import type { GroupSummary } from '@grapevine/shared/contracts/queue-api.ts';
+import { operations } from '@grapevine/shared/contracts/operations.ts';
+import type { Group } from '@grapevine/shared/contracts/queue-api.ts';
 import { groupNameSchema } from '@grapevine/shared/contracts/queue-api.ts';
 import { parseInput } from '@grapevine/shared/http/parse.ts';
 import { builder, type FieldRules } from './builder.ts';
 import { readSize, readTopicCursor, topicCursor } from './page-arguments.ts';
 
-export const QueueGroupType = builder.objectRef<GroupSummary>('QueueGroup').implement({
+export const QueueGroupType = builder.objectRef<Group>('QueueGroup').implement({
   description:
     'The workers that share the messages of some topics: each message is delivered to one of them, until it is settled.',
   fields: (t) => ({
     name: t.exposeString('group'),
     topics: t.exposeStringList('topics'),
-    ordered: t.exposeBoolean('isOrdered', {
+    ordered: t.exposeBoolean('ordered', {
       description: 'Whether messages with the same key are delivered in order, one at a time.',
     }),
     maxAttempts: t.exposeInt('maxAttempts', {
       description: 'After this many failed attempts, a message becomes a dead letter.',
     }),
     maxInFlight: t.exposeInt('maxInFlight', { description: 'Messages that workers can have at the same time.' }),
-    paused: t.exposeBoolean('isPaused', { description: 'Whether its messages wait until the group continues.' }),
+    paused: t.exposeBoolean('paused', { description: 'Whether its messages wait until the group continues.' }),
     owner: t.exposeString('owner', {
       nullable: true,
       description: 'The node that delivers its messages; null if none does at present.',
@@ -45,7 +46,7 @@ export const QueueGroupType = builder.objectRef<GroupSummary>('QueueGroup').impl
 });
 
 interface GroupPage {
-  readonly groups: readonly GroupSummary[];
+  readonly groups: readonly Group[];
   readonly next: string | null;
 }
 
@@ -61,7 +62,7 @@ const QueueGroupPageType = builder.objectRef<GroupPage>('QueueGroupPage').implem
 });
 
 /** Every method of work queues requires it for the group, together with `messages:read` for its topics. Nodes check both. */
-export const queueRules: FieldRules = { scope: 'queues:work' };
+export const queueRules: FieldRules = { scope: operations.inspectGroup.scope };
 /** A node counts what each group has not settled. */
 const countingCost = 10;
 
@@ -72,7 +73,7 @@ builder.queryFields((t) => ({
     args: { first: t.arg.int(), after: t.arg.string() },
     extensions: { ...queueRules, cost: countingCost },
     resolve: async (_root, args, { cluster, caller }) =>
-      cluster.queues.list(caller, { limit: readSize('first', args.first), after: readTopicCursor(args.after) }),
+      cluster.call(caller, 'listGroups', { limit: readSize('first', args.first), after: readTopicCursor(args.after) }),
   }),
   queueGroup: t.field({
     type: QueueGroupType,
@@ -80,7 +81,7 @@ builder.queryFields((t) => ({
     args: { name: t.arg.string({ required: true }) },
     extensions: { ...queueRules, cost: countingCost },
     resolve: async (_root, { name }, { cluster, caller }) =>
-      cluster.queues.inspect(caller, groupOf(name), { limit: 1 }),
+      cluster.call(caller, 'inspectGroup', { group: groupOf(name), limit: 1 }),
   }),
 }));
 

@@ -1,3 +1,4 @@
+import { operations } from '@grapevine/shared/contracts/operations.ts';
 import {
   maxMessagesListed,
   maxRangesListed,
@@ -110,7 +111,7 @@ const RepairReportType = builder.objectRef<RepairReport>('RepairReport').impleme
 });
 
 /** High, because the node reads all of its stored data. */
-const rules: FieldRules = { scope: 'cluster:admin', cost: 100 };
+const rules: FieldRules = { scope: operations.repair.scope, cost: 100 };
 
 builder.mutationField('repair', (t) =>
   t.field({
@@ -135,7 +136,7 @@ builder.mutationField('repair', (t) =>
         adopt: adopt ?? undefined,
         dryRun: dryRun ?? undefined,
       };
-      return cluster.repair(caller, node, parseInput(repairRequestSchema, wanted, 'repair'));
+      return cluster.callAt(caller, node, 'repair', parseInput(repairRequestSchema, wanted, 'repair'));
     },
   }),
 );

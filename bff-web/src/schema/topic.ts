@@ -1,4 +1,5 @@
 import type { Topic, TopicsResponse } from '@grapevine/shared/contracts/node-api.ts';
+import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { requireTopicName } from '@grapevine/shared/contracts/topic-name.ts';
 import { hlcHexMs } from '@grapevine/shared/log/hlc.ts';
 import { builder, type FieldRules } from './builder.ts';
@@ -56,7 +57,7 @@ const TopicConnectionType = builder
     }),
   });
 
-const rules: FieldRules = { scope: 'messages:read' };
+const rules: FieldRules = { scope: operations.readTopic.scope };
 
 builder.queryFields((t) => ({
   topics: t.field({
@@ -66,7 +67,7 @@ builder.queryFields((t) => ({
     resolve: async (_root, args, { cluster, caller, consistency, reportToken }) => {
       const after = readTopicCursor(args.after);
       const limit = readSize('first', args.first);
-      const page = await cluster.topics(caller, { limit, after, consistency });
+      const page = await cluster.call(caller, 'listTopics', { limit, after, consistency });
       reportToken(page.token);
       return { ...page, after };
     },
@@ -78,7 +79,7 @@ builder.queryFields((t) => ({
     args: { name: t.arg.string({ required: true }) },
     extensions: { ...rules },
     resolve: (_root, { name }, { cluster, caller, consistency }) =>
-      cluster.topic(caller, requireTopicName(name), consistency),
+      cluster.find(caller, 'readTopic', { topic: requireTopicName(name), consistency }),
   }),
 }));
 

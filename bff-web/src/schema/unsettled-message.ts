@@ -1,4 +1,5 @@
-import type { GroupReport, WaitingMessage } from '@grapevine/shared/contracts/queue-api.ts';
+import type { ResponseOf } from '@grapevine/shared/contracts/operations.ts';
+import type { WaitingMessage } from '@grapevine/shared/contracts/queue-api.ts';
 import { builder } from './builder.ts';
 import { readSize } from './page-arguments.ts';
 import { groupOf, pageInfoOf, QueueGroupType, queueRules } from './queue-group.ts';
@@ -34,7 +35,7 @@ const UnsettledMessageType = builder.objectRef<WaitingMessage>('UnsettledMessage
   }),
 });
 
-const UnsettledMessagePageType = builder.objectRef<GroupReport>('UnsettledMessagePage').implement({
+const UnsettledMessagePageType = builder.objectRef<ResponseOf<'inspectGroup'>>('UnsettledMessagePage').implement({
   description: 'Messages that a group has not settled, in topic order.',
   fields: (t) => ({
     group: t.field({ type: QueueGroupType, resolve: (report) => report }),
@@ -50,7 +51,8 @@ builder.queryField('unsettledMessages', (t) =>
     args: { group: t.arg.string({ required: true }), first: t.arg.int(), after: t.arg.string() },
     extensions: { ...queueRules, cost: 10 },
     resolve: async (_root, { group, first, after }, { cluster, caller }) =>
-      cluster.queues.inspect(caller, groupOf(group), {
+      cluster.call(caller, 'inspectGroup', {
+        group: groupOf(group),
         limit: readSize('first', first),
         after: after ?? undefined,
       }),

@@ -1,6 +1,5 @@
 import type { ServerResponse } from 'node:http';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import type { RequestHandler } from 'express';
 
 /**
  * Limit for all request bodies in memory, according to their `Content-Length`: twice the default queue, or a dozen
@@ -8,7 +7,7 @@ import type { RequestHandler } from 'express';
  */
 const maxBytes = 64 * 1024 * 1024;
 
-/** Limits the memory for the bodies of publishes. */
+/** Limits the memory for request bodies with messages. */
 export class BodyBudget {
   #open = 0;
 
@@ -19,18 +18,8 @@ export class BodyBudget {
       throw new GrapevineError('OVERLOADED', detail, { retryAfterSeconds: 1 });
     }
     this.#open += bytes;
-    response.once('close', () => {
+    response.on('close', () => {
       this.#open -= bytes;
     });
   }
-}
-
-/** Admits requests before their bodies are read. A request without a length counts as `largestBytes`, the maximum that is read. */
-export function admitBodies(budget: BodyBudget, largestBytes: number): RequestHandler {
-  return (request, response, next) => {
-    const length = Number(request.get('content-length') ?? largestBytes);
-    // A later step rejects bodies that are too long without reading them.
-    budget.admit(Math.min(length, largestBytes), response);
-    next();
-  };
 }

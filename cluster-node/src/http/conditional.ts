@@ -1,13 +1,13 @@
-import type { Request, Response } from 'express';
+import type { IncomingMessage, ServerResponse } from 'node:http';
 
 /**
  * Sets the entity tag and responds with 304 if the client already has this version (RFC 9110, section 13.1.2). Returns
  * whether it did. Call it before building the response, which is the work that it saves.
  */
-export function isUnchanged(request: Request, response: Response, etag: string): boolean {
-  response.set('etag', etag);
-  if (!matches(request.get('if-none-match'), etag)) return false;
-  response.status(304).end();
+export function isUnchanged(request: IncomingMessage, response: ServerResponse, etag: string): boolean {
+  response.setHeader('etag', etag);
+  if (!matches(request.headers['if-none-match'], etag)) return false;
+  response.writeHead(304).end();
   return true;
 }
 

@@ -3,10 +3,9 @@ import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { isClosing } from '../closed-logs/closed-logs.ts';
 import type { NodeService } from '../node-service.ts';
-import { optionalToken } from './query.ts';
 
-interface Requirement {
-  readonly consistency?: string | undefined;
+export interface Consistency {
+  readonly consistency: string;
   readonly waitMs: number;
 }
 
@@ -14,8 +13,7 @@ interface Requirement {
  * Waits until this node has everything that the consistency token covers. Throws `NOT_YET` after `waitMs` milliseconds.
  * The error contains `have`, a token for what this node has.
  */
-export async function awaitConsistency(service: NodeService, { consistency, waitMs }: Requirement): Promise<void> {
-  if (consistency === undefined) return;
+export async function awaitConsistency(service: NodeService, { consistency, waitMs }: Consistency): Promise<void> {
   if (await service.waitFor(decodeToken(consistency), waitMs)) return;
   throw notYet(service, waitMs);
 }
@@ -52,8 +50,8 @@ export async function awaitPlace(service: NodeService, since: Vector): Promise<v
  * Waits until this node knows which logs the token summarises, because it would send their messages again. Throws `NOT_YET` if that takes too long.
  */
 export async function resumeVector(service: NodeService, token: string | undefined): Promise<Vector | undefined> {
-  const place = optionalToken(token);
-  if (place === undefined) return undefined;
+  if (token === undefined) return undefined;
+  const place = decodeToken(token);
   const closings = new Map([...place].filter(([origin]) => isClosing(origin)));
   if (closings.size > 0 && !(await service.waitFor(closings, maxPlaceMs))) throw notYet(service, maxPlaceMs);
   const isKnown = (origin: string): boolean => service.head(origin) !== undefined || isClosing(origin);

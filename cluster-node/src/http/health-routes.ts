@@ -1,7 +1,8 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { serveHealth } from '@grapevine/shared/http/health.ts';
 import { serveMetrics } from '@grapevine/shared/metrics.ts';
 import { release } from '@grapevine/shared/release.ts';
-import { Router } from 'express';
+import type { Router } from 'express';
 import type { Registry } from 'prom-client';
 import type { NodeService } from '../node-service.ts';
 import type { QueueService } from '../queue-driver/queue-service.ts';
@@ -9,25 +10,15 @@ import { resource, sendJson } from './routing.ts';
 
 const startingVoter = 'This voter is reading the records of the work queues, or asking the other voters.';
 
-/** Routes for supervisors and monitoring, which need no identity: liveness, readiness and metrics. */
-export function healthRoutes(service: NodeService, metrics: Registry, queues: QueueService | undefined): Router {
-  const router = Router();
-  resource(router, '/healthz', {
-    get: [(_request, response) => sendJson(response, 200, { status: 'ok', ...release() })],
-  });
+/** Adds the routes for supervisors and monitoring, which need no identity: liveness, readiness and metrics. */
+export function routeHealth(router: Router, service: NodeService, metrics: Registry, queues?: QueueService): void {
+  resource(router, '/healthz', { GET: serveHealth });
   resource(router, '/readyz', {
-    get: [
-      (_request, response) => {
-        const reason = service.unready() ?? (queues?.isAboutToVote === true ? startingVoter : undefined);
-        if (reason !== undefined) {
-          throw new GrapevineError('UNAVAILABLE', `Node ${service.name} is not ready: ${reason}`, {
-            retryAfterSeconds: 1,
-          });
-        }
-        sendJson(response, 200, { status: 'ready', ...release() });
-      },
-    ],
+    GET(_request, response) {
+      const reason = service.unready() ?? (queues?.isAboutToVote === true ? startingVoter : undefined);
+      if (reason === undefined) return sendJson(response, 200, { status: 'ready', ...release() });
+      throw new GrapevineError('UNAVAILABLE', `Node ${service.name} is not ready: ${reason}`, { retryAfterSeconds: 1 });
+    },
   });
-  resource(router, '/metrics', { get: [(request, response) => serveMetrics(metrics, request, response)] });
-  return router;
+  resource(router, '/metrics', { GET: (request, response) => serveMetrics(metrics, request, response) });
 }

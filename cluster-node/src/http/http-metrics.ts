@@ -1,23 +1,26 @@
 import type { Clock } from '@grapevine/shared/clock.ts';
-import { DurationHistogram } from '@grapevine/shared/duration-histogram.ts';
 import type { Request, RequestHandler } from 'express';
-import { Gauge, type Registry } from 'prom-client';
+import { Histogram, type Registry } from 'prom-client';
+import { scrapedMetrics } from '../scraped-metrics.ts';
+import type { Streams } from './stream-handlers.ts';
 
 /** Creates the histogram of requests by method, route and status. Routes are patterns, so callers cannot create new series. */
-export function createRequestSeconds(registry: Registry): DurationHistogram {
-  return new DurationHistogram(registry, {
+export function createRequestSeconds(registry: Registry): Histogram {
+  return new Histogram({
     name: 'grapevine_http_request_duration_seconds',
     help: 'Time from the request to the end of its response.',
     // From a read from the page cache to the longest wait for acknowledgements.
     buckets: [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30],
+    labelNames: ['method', 'route', 'status'],
+    registers: [registry],
   });
 }
 
 /** Measures every request. */
-export function timeRequests(seconds: DurationHistogram, clock: Clock): RequestHandler {
+export function timeRequests(seconds: Histogram, clock: Clock): RequestHandler {
   return (request, response, next) => {
     const startedMs = clock.monotonicMs();
-    response.once('finish', () => {
+    response.on('finish', () => {
       const labels = { method: request.method, route: routeOf(request), status: response.statusCode };
       seconds.observe(labels, (clock.monotonicMs() - startedMs) / 1000);
     });
@@ -25,27 +28,11 @@ export function timeRequests(seconds: DurationHistogram, clock: Clock): RequestH
   };
 }
 
-export function observeStreams(registry: Registry, size: () => number): void {
-  observeOpen(registry, 'grapevine_node_streams', 'Open event streams.', size);
-}
-
-export function observeFollowers(registry: Registry, size: () => number): void {
-  observeOpen(registry, 'grapevine_node_change_followers', 'Connected readers of the feed of topic changes.', size);
-}
-
-export function observeSegmentStreams(registry: Registry, size: () => number): void {
-  observeOpen(registry, 'grapevine_node_segment_streams', 'Open streams of segments to other nodes.', size);
-}
-
-function observeOpen(registry: Registry, name: string, help: string, size: () => number): void {
-  new Gauge({
-    name,
-    help,
-    registers: [registry],
-    collect() {
-      this.set(size());
-    },
-  });
+export function observeStreams(registry: Registry, { messages, changes, segments }: Streams): void {
+  const { gauge } = scrapedMetrics(registry);
+  gauge('grapevine_node_streams', 'Open event streams.', () => messages.size);
+  gauge('grapevine_node_change_followers', 'Connected readers of the feed of topic changes.', () => changes.size);
+  gauge('grapevine_node_segment_streams', 'Open streams of segments to other nodes.', () => segments.size);
 }
 
 function routeOf(request: Request): string {

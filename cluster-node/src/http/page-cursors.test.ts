@@ -8,15 +8,15 @@ import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
 import type { CheckedSegment } from '../store/log-store.ts';
 import { MemoryLogStore } from '../views/memory-log-store.ts';
 import type { StoredEntry } from '../views/stored-entry.ts';
-import { cursorsOf, type PageReader, readerOf } from './page-cursors.ts';
+import { boundsOf, cursorsOf } from './page-cursors.ts';
 
 const topic = 'news';
 
 /** A caller like a BFF. */
-function readerWith(cursor: string | undefined, direction: 'forward' | 'backward'): PageReader {
-  if (cursor === undefined) return readerOf('', { direction });
+function boundsAfter(cursor: string | undefined, direction: 'forward' | 'backward') {
+  if (cursor === undefined) return boundsOf({ direction }, '');
   const { position, watermarks } = readingPlace(cursor);
-  return readerOf(watermarks, { after: position, direction });
+  return boundsOf({ after: position, direction }, watermarks);
 }
 
 /** Several logs that arrive at several nodes at random times, with differing clocks. */
@@ -105,9 +105,9 @@ class Reader {
     const views = nodes[random.below(nodes.length)]?.log.views;
     assert.ok(views !== undefined);
     const limit = 1 + random.below(6);
-    const reader = readerWith(this.#cursor, 'forward');
-    const page = views.page({ topic, limit, ...reader.bounds, filter: { key: this.#key } });
-    const cursors = cursorsOf(page, reader, views.reach().clocks);
+    const bounds = boundsAfter(this.#cursor, 'forward');
+    const page = views.page({ topic, limit, ...bounds, filter: { key: this.#key } });
+    const cursors = cursorsOf(page, bounds, views.reach().clocks);
     const taken = random.below(4) === 0 ? page.items.slice(0, 1) : page.items;
     this.read.push(...taken);
     const last = taken.at(-1)?.entry;
@@ -161,9 +161,9 @@ test('a page ends early if late messages are among very many that have been read
   const many = Array.from({ length: 250 }, () => ({ topic, body: '' }));
   for (let i = 0; i < 45; i++) await log.commit([busy.segment(many, startHlc + BigInt(1_000 * i))]);
   const read = (after: string | undefined, direction: 'forward' | 'backward') => {
-    const reader = readerWith(after, direction);
-    const page = log.views.page({ topic, limit: 5, ...reader.bounds });
-    return { ...page, ...cursorsOf(page, reader, log.views.reach().clocks) };
+    const bounds = boundsAfter(after, direction);
+    const page = log.views.page({ topic, limit: 5, ...bounds });
+    return { ...page, ...cursorsOf(page, bounds, log.views.reach().clocks) };
   };
   const newest = read(undefined, 'backward');
   await log.commit([late.segment([{ topic }], startHlc - 1n), late.segment([{ topic }], startHlc + 44_999n)]);
@@ -179,9 +179,9 @@ test('the cursor of a reader stays the same until there is something new', async
   const [one, other] = [new OriginLog('one'), new OriginLog('other')];
   await log.commit([one.segment([{ topic }], startHlc), other.segment([{ topic }], startHlc + 1n)]);
   const endAfter = (cursor: string | undefined): string | undefined => {
-    const reader = readerWith(cursor, 'forward');
-    const page = log.views.page({ topic, limit: 5, ...reader.bounds });
-    return cursorsOf(page, reader, log.views.reach().clocks).end;
+    const bounds = boundsAfter(cursor, 'forward');
+    const page = log.views.page({ topic, limit: 5, ...bounds });
+    return cursorsOf(page, bounds, log.views.reach().clocks).end;
   };
   const end = endAfter(undefined);
   assert.equal(endAfter(end), end);

@@ -1,12 +1,5 @@
 /** Cursors for the position of a reader before and after a page of a topic. */
-import {
-  decodeCursor,
-  encodeCursor,
-  notACursor,
-  readingPlace,
-  splitCursor,
-  type TopicPosition,
-} from '@grapevine/shared/contracts/cursor.ts';
+import { decodeCursor, encodeCursor, notACursor, type TopicPosition } from '@grapevine/shared/contracts/cursor.ts';
 import type { MessagesResponse } from '@grapevine/shared/contracts/node-api.ts';
 import { decodeWatermarks, encodeWatermarks } from '@grapevine/shared/contracts/watermarks.ts';
 import { hlcFromHex, hlcToHex } from '@grapevine/shared/log/hlc.ts';
@@ -20,36 +13,23 @@ interface PageParameters {
   readonly direction: 'forward' | 'backward';
 }
 
-export interface PageReader {
-  /** The header `grapevine-watermarks`. Undefined if the caller does not support watermarks. */
-  readonly watermarks: string | undefined;
-  readonly bounds: Pick<PageQuery, 'direction' | 'after' | 'before' | 'progress'>;
-}
+type PageBounds = Pick<PageQuery, 'direction' | 'after' | 'before' | 'progress'>;
 
-/**
- * Returns the reader's position and watermarks. `watermarks` is the header of the request, if its caller supports them.
- * Throws `INVALID_CURSOR`.
- */
-export function readerOf(watermarks: string | undefined, { after, before, direction }: PageParameters): PageReader {
-  const upper = before === undefined ? {} : { before: decodeCursor(splitCursor(before).position) };
-  if (after === undefined) return { watermarks, bounds: { direction, ...upper } };
-  // A BFF that does not support watermarks sends the whole cursor.
-  const position = decodeCursor(readingPlace(after).position);
+/** Returns where a page lies. `watermarks` is the header of the request. Throws `INVALID_CURSOR`. */
+export function boundsOf({ after, before, direction }: PageParameters, watermarks: string): PageBounds {
+  const upper = before === undefined ? {} : { before: decodeCursor(before) };
+  if (after === undefined) return { direction, ...upper };
+  const position = decodeCursor(after);
   const bounds = { direction, after: position, ...upper };
-  if (watermarks === undefined || direction === 'backward') return { watermarks, bounds };
-  return { watermarks, bounds: { ...bounds, progress: progressOf(position, watermarks) } };
+  return direction === 'backward' ? bounds : { ...bounds, progress: progressOf(position, watermarks) };
 }
 
-/**
- * Returns the cursors of a page from a node that has the messages up to `held`. Returns none if the caller does not
- * support watermarks.
- */
+/** Returns the cursors of a page from a node that has the messages up to `held`. */
 export function cursorsOf(
   { items, stop }: Page,
-  { watermarks, bounds: { direction, progress = ReadProgress.none, after } }: PageReader,
+  { direction, progress = ReadProgress.none, after }: PageBounds,
   held: Clocks,
 ): Pick<MessagesResponse, 'watermarks' | 'lateCursors' | 'end'> {
-  if (watermarks === undefined) return {};
   const places = items.map(({ entry }): TopicPlace => entry);
   const end = (direction === 'forward' && stop !== undefined ? placeOf(stop) : undefined) ?? places.at(-1);
   const last = end ?? (direction === 'forward' && after !== undefined ? progress.place : undefined);

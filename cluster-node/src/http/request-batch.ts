@@ -1,9 +1,9 @@
 import type { Clock } from '@grapevine/shared/clock.ts';
 import type { PublishBatchResponse } from '@grapevine/shared/contracts/publish-batch.ts';
-import type { DurationHistogram } from '@grapevine/shared/duration-histogram.ts';
 import type { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { problemOf } from '@grapevine/shared/errors/problem.ts';
 import type { Identity, IdentityVerifier } from '@grapevine/shared/identity/identity.ts';
+import type { Histogram } from 'prom-client';
 import type { Failures } from './failures.ts';
 
 export interface RequestBatchOptions {
@@ -12,7 +12,7 @@ export interface RequestBatchOptions {
   readonly failures: Failures;
   readonly clock: Clock;
   /** Each request of a batch counts as one by itself. */
-  readonly requestSeconds: DurationHistogram;
+  readonly requestSeconds: Histogram;
 }
 
 /** A request in a batch. */

@@ -56,7 +56,7 @@ test('only administrators set schemas, and who may read or write a topic reads i
     const check = await node.post(path(hidden, '/check'), { body: '{}' }, writer);
     assert.deepEqual([codeOf(known), codeOf(check)], ['NOT_FOUND', 'NOT_FOUND'], hidden);
   }
-  assert.deepEqual((await node.get('/v1/schemas', vouched(['cluster:admin']))).body.items, []);
+  assert.equal(codeOf(await node.get('/v1/schemas', vouched(['cluster:admin']))), 'FORBIDDEN');
 });
 
 test('checks a message without publishing it', async () => {

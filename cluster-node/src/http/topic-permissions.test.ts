@@ -1,8 +1,7 @@
 /** Nodes enforce permissions for topics themselves, on every route. */
 import assert from 'node:assert/strict';
-import { readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { after, before, test } from 'node:test';
+import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { codeOf, TestNode, vouched } from '@grapevine/test/fixtures/node-http.ts';
 
 const secret = { topic: 'team-a/plans', body: 'launch at dawn', key: 'apollo' };
@@ -30,42 +29,10 @@ const reads = () => ({
 });
 /** Routes for servers, which require access to all topics. */
 const forServers = ['/v1/changes', '/v1/segments'];
-/**
- * Routes about logs, which contain hashes, sizes and names of nodes, and `/v1/queues`, `/v1/works`, `/v1/stream` and `/v1/publishes`, which
- * have tests of their own.
- */
-const others = [
-  '/v1/erasures',
-  '/healthz',
-  '/readyz',
-  '/metrics',
-  '/v1/compare',
-  '/v1/forget',
-  '/v1/forks',
-  '/v1/heads',
-  '/v1/members',
-  '/v1/origins/:id/consistency',
-  '/v1/origins/:id/root',
-  '/v1/origins/:id/subtree',
-  '/v1/publishes',
-  '/v1/queue-votes',
-  '/v1/queues',
-  '/v1/repair',
-  '/v1/root',
-  '/v1/schemas',
-  '/v1/schemas/:pattern',
-  '/v1/schemas/:pattern/check',
-  '/v1/stream',
-  '/v1/works',
-];
 
-test('every route is in one of these lists', () => {
-  const files = readdirSync(import.meta.dirname).filter((name) => name.endsWith('-routes.ts'));
-  const sources = files.map((name) => readFileSync(join(import.meta.dirname, name), 'utf8'));
-  const routes = sources.flatMap((text) =>
-    Array.from(text.matchAll(/resource\(router, '([^']+)'/g), ([, path]) => path),
-  );
-  assert.deepEqual(routes.sort(), [...Object.keys(reads()), ...forServers, ...others].sort());
+test('every read of messages is in one of these lists, or is the stream', () => {
+  const paths = Object.values(operations).flatMap(({ scope, path }) => (scope === 'messages:read' ? [path] : []));
+  assert.deepEqual([...paths, '/v1/segments'].sort(), [...Object.keys(reads()), ...forServers, '/v1/stream'].sort());
 });
 
 test('no read returns a topic or message that the caller may not read', async () => {

@@ -8,7 +8,7 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { problemSchema } from '@grapevine/shared/errors/problem.ts';
 import { FakeNode } from '@grapevine/test/fixtures/fake-node.ts';
 import { clusterKeys, vouched } from '@grapevine/test/fixtures/node-http.ts';
-import { WorkerActions } from './worker-actions.ts';
+import { workForEach } from './work-batch.ts';
 
 test('workers that share a request get the results and the next job of their own group', async (t) => {
   const node = new FakeNode('node-1', clusterKeys, [], new Map());
@@ -77,20 +77,22 @@ test('neighbouring requests of one caller for one group are served as one, with 
     lease: async (topic, { count }) => ({ jobs: [1, 2].slice(0, count).map((seq) => ({ message: { topic, seq } })) }),
   };
   const caller = { subject: 'ann', scopes: ['queues:work', 'messages:read'] };
-  const actions = new WorkerActions(queues, {
+  const options = {
     verifier: { verify: () => caller },
     failures: { errorFor: (error) => error },
     clock: systemClock,
     requestSeconds: { observe: () => {} },
-  });
+  };
   const workOf = (group, ...seqs) => {
     const settlements = seqs.map((seq) => ({ outcome: 'done', receipt: `${'a'.repeat(32)}.${seq}.1.1.1` }));
     return { identity: '', group, request: { settlements } };
   };
   const many = (length) => workOf('mails', ...Array(length).fill(9));
   const works = [workOf('jobs', 1, 2), workOf('jobs', 3), workOf('jobs', 4), workOf('gone', 5), workOf('gone', 6)];
-  const { responses } = await actions.workForEach(
-    { works: [...works, many(60), many(40), many(1)] },
+  const { responses } = await workForEach(
+    queues,
+    options,
+    [...works, many(60), many(40), many(1)],
     new AbortController().signal,
   );
   assert.deepEqual(calls, ['jobs: 4', 'gone: 2', 'mails: 100', 'mails: 1']);

@@ -1,9 +1,10 @@
 import type { Readable } from 'node:stream';
 import type { Logger } from 'pino';
-import type { z } from 'zod';
 import type { Clock } from '../clock.ts';
-import { identityHeader, watermarksHeader } from '../contracts/headers.ts';
-import { membersResponseSchema } from '../contracts/node-api.ts';
+import { identityHeader } from '../contracts/headers.ts';
+import type { OperationName, RequestOf, ResponseOf } from '../contracts/operations.ts';
+import { previousRelease } from '../contracts/previous-release.ts';
+import { defaultWaitMs } from '../contracts/query-parameters.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
 import type { MutualTls } from '../http/mutual-tls.ts';
 import { requestIdHeader } from '../http/problem-handler.ts';
@@ -11,6 +12,7 @@ import type { IdentitySigner } from '../identity/identity.ts';
 import type { Random } from '../random.ts';
 import { traced } from '../tracing/current-span.ts';
 import { traceparentHeader } from '../tracing/traceparent.ts';
+import { type Call, type CallOptions, callOf } from './call.ts';
 import type { Caller } from './caller.ts';
 import type { ChannelResponse, NodeChannel } from './node-channel.ts';
 import { NodeDirectory } from './node-directory.ts';
@@ -18,12 +20,11 @@ import { NodeFailure } from './node-failure.ts';
 import { pause } from './pause.ts';
 import {
   failureAsError,
+  foundIn,
   isNodesFault,
   mayRetryElsewhere,
   notAcceptedError,
-  type Read,
-  reader,
-  readerOrMissing,
+  readResponse,
   refusalOf,
 } from './responses.ts';
 
@@ -34,8 +35,6 @@ const maxAttempts = 4;
  * often accepts it then.
  */
 const retryAfterMs = 250;
-/** How long nodes wait by default, in milliseconds, until they have what a consistency token covers. */
-const defaultWaitMs = 1_000;
 /** Timeout for fetching the membership in milliseconds: a slower node should not get calls anyway. */
 const membersTimeoutMs = 1_000;
 /** Shortest time between two log lines about invalid events, in milliseconds: every stream may meet one ten times a second. */
@@ -67,42 +66,6 @@ export interface CallsOptions {
   /** For metrics. */
   readonly onAttempt?: CallObserver;
   readonly logger?: Logger | undefined;
-}
-
-export interface Call {
-  readonly method: 'GET' | 'POST';
-  readonly path: string;
-  readonly body?: string;
-  /** Headers in addition to those of every call. */
-  readonly headers?: Readonly<Record<string, string>>;
-  /** Called before each attempt. Returns headers for this one only, and a function that is called if it fails. */
-  readonly beginAttempt?: () => { readonly headers: Readonly<Record<string, string>>; failed(error: unknown): void };
-  /** Calls only the node with this name. */
-  readonly node?: string;
-  /** Base URLs of nodes to skip. */
-  readonly avoid?: ReadonlySet<string>;
-  /** Base URL of the node to call if it is available. */
-  readonly prefers?: string | undefined;
-  /** Calls with the same text go to the same node while it is available. */
-  readonly affinity?: string;
-  /** Whether the call is idempotent, so that it can be retried safely. Default: true for GET. */
-  readonly repeatable?: boolean;
-  /**
-   * Publishes of the same group can share a request. They must usually take equally long, because they get their responses together. There may be
-   * only a few groups, because nodes have a queue for each.
-   */
-  readonly group?: string;
-  /**
-   * The group of a work queue, if the request settles jobs and leases at most one without waiting for it. Such requests of several workers can share
-   * one.
-   */
-  readonly workGroup?: string | undefined;
-  /** Milliseconds that the node may wait before it responds, in addition to the usual timeout. */
-  readonly waitsMs?: number;
-  /** Whether the node waits for something that may not happen, such as the next job. The duration then says nothing about the node. */
-  readonly isLongPoll?: boolean;
-  /** Whether the call ends as soon as its node hangs, if there are others. Repeatable calls that can wait always do. */
-  readonly endsIfHung?: boolean;
 }
 
 export interface CallResponse<Body> {
@@ -138,25 +101,37 @@ export class ClusterCalls {
       random: options.random,
       tls: options.tls,
       fetchMembers: async (channel) => {
-        const call: Call = { method: 'GET', path: '/v1/members' };
-        const response = await this.#attempt(channel, this.self, call, membersTimeoutMs, reader(membersResponseSchema));
-        return response.body;
+        const { body } = await this.#attempt(channel, this.self, callOf('members', {}), membersTimeoutMs);
+        return foundIn(body) as ResponseOf<'members'>;
       },
     });
   }
 
-  /** Calls one node after another until one responds. Decodes the body with `schema`. */
-  call<Schema extends z.ZodType>(caller: Caller, schema: Schema, call: Call): Promise<CallResponse<z.output<Schema>>> {
-    return this.#run(caller, call, reader(schema));
-  }
-
-  /** Like `call`, but returns an `undefined` body if the node responds with `NOT_FOUND`. */
-  find<Schema extends z.ZodType>(
+  /**
+   * Calls one node after another until one responds. The body is the node's error if that is `NOT_FOUND`, so that the caller can ask further
+   * nodes. Throws other errors.
+   */
+  async call<Name extends OperationName>(
     caller: Caller,
-    schema: Schema,
-    call: Call,
-  ): Promise<CallResponse<z.output<Schema> | undefined>> {
-    return this.#run(caller, call, readerOrMissing(schema));
+    name: Name,
+    request: RequestOf<Name>,
+    options?: CallOptions,
+  ): Promise<CallResponse<ResponseOf<Name> | GrapevineError>> {
+    const call = callOf(name, request, options);
+    const latest = this.clock.monotonicMs() + this.requestTimeoutMs + call.waitsMs;
+    const deadline = Math.min(latest, caller.deadlineMs ?? latest);
+    await this.#directory.ready();
+    let outcome = await this.#tryNodes(caller, call, deadline);
+    if (outcome === undefined || (outcome instanceof NodeFailure && outcome.kind === 'refused')) {
+      await pause(retryAfterMs * (0.5 + this.random.float()), caller.signal);
+      outcome = (await this.#tryNodes(caller, call, deadline)) ?? outcome;
+    }
+    if (outcome instanceof GrapevineError) throw outcome;
+    if (outcome === undefined || outcome instanceof NodeFailure) {
+      throw failureAsError(outcome, call.repeatable, whomOf(call));
+    }
+    // The operation's schema has decoded the body.
+    return outcome as CallResponse<ResponseOf<Name> | GrapevineError>;
   }
 
   /**
@@ -174,7 +149,7 @@ export class ClusterCalls {
   /** Like `open`, but only at the node `nodeName`. */
   async openAt(caller: Caller, nodeName: string, path: string, signal: AbortSignal): Promise<Readable> {
     await this.#directory.ready();
-    const channel = await this.#choose({ method: 'GET', path, node: nodeName }, new Set());
+    const channel = await this.#choose({ node: nodeName }, new Set());
     if (channel === undefined) throw new NodeFailure('refused', `there is no node called ${nodeName}`);
     return this.#open(channel, caller, path, signal);
   }
@@ -218,32 +193,13 @@ export class ClusterCalls {
     return this.#directory.stop();
   }
 
-  async #run<Body>(caller: Caller, call: Call, read: Read<Body>): Promise<CallResponse<Body>> {
-    const repeatable = call.repeatable ?? call.method === 'GET';
-    const usual = this.clock.monotonicMs() + this.requestTimeoutMs + (call.waitsMs ?? 0);
-    const deadline = Math.min(usual, caller.deadlineMs ?? usual);
-    await this.#directory.ready();
-    let outcome = await this.#tryNodes(caller, call, read, deadline);
-    if (outcome === undefined || (outcome instanceof NodeFailure && outcome.kind === 'refused')) {
-      await pause(retryAfterMs * (0.5 + this.random.float()), caller.signal);
-      outcome = (await this.#tryNodes(caller, call, read, deadline)) ?? outcome;
-    }
-    if (outcome instanceof GrapevineError) throw outcome;
-    if (outcome === undefined || outcome instanceof NodeFailure) {
-      throw failureAsError(outcome, repeatable, whomOf(call));
-    }
-    return outcome;
-  }
-
   /** Calls one node after another. Returns the first success, or the last failure if there is none. */
-  async #tryNodes<Body>(
+  async #tryNodes(
     caller: Caller,
     call: Call,
-    read: Read<Body>,
     deadline: number,
-  ): Promise<CallResponse<Body> | NodeFailure | GrapevineError | undefined> {
-    const repeatable = call.repeatable ?? call.method === 'GET';
-    const waitsMs = call.waitsMs ?? 0;
+  ): Promise<CallResponse<unknown> | NodeFailure | GrapevineError | undefined> {
+    const { repeatable, waitsMs } = call;
     const avoid = new Set(call.avoid);
     const broken = new Set<string>();
     let last: NodeFailure | GrapevineError | undefined;
@@ -256,7 +212,7 @@ export class ClusterCalls {
       // Half of the remaining time, so that enough is left for another node if this one hangs.
       const timeoutMs = isLast ? leftMs : waitsMs + Math.max(0, leftMs - waitsMs) / 2;
       try {
-        return await this.#attempt(channel, caller, call, timeoutMs, read);
+        return await this.#attempt(channel, caller, call, timeoutMs);
       } catch (error) {
         if (!(error instanceof NodeFailure || error instanceof GrapevineError)) throw error;
         // An error that a node returned, such as `NOT_YET`, is more useful to the caller than a connection failure.
@@ -272,7 +228,7 @@ export class ClusterCalls {
     return last;
   }
 
-  async #choose(call: Call, avoid: ReadonlySet<string>): Promise<NodeChannel | undefined> {
+  async #choose(call: CallOptions, avoid: ReadonlySet<string>): Promise<NodeChannel | undefined> {
     if (call.node === undefined) return this.#directory.choose(avoid, call);
     if (this.#directory.byName(call.node) === undefined) await this.#directory.refresh();
     const channel = this.#directory.byName(call.node);
@@ -281,20 +237,14 @@ export class ClusterCalls {
     throw new GrapevineError('NOT_FOUND', `There is no node called ${JSON.stringify(call.node)}; known: ${known}.`);
   }
 
-  async #attempt<Body>(
-    channel: NodeChannel,
-    caller: Caller,
-    call: Call,
-    timeoutMs: number,
-    read: Read<Body>,
-  ): Promise<CallResponse<Body>> {
-    const { method, body, headers: special, workGroup, isLongPoll = false } = call;
+  async #attempt(channel: NodeChannel, caller: Caller, call: Call, timeoutMs: number): Promise<CallResponse<unknown>> {
+    const { method, body, headers: special, workGroup, isLongPoll } = call;
     const path = withShorterWait(call.path, timeoutMs);
     const startedMs = this.clock.monotonicMs();
     const elapsedMs = (): number => this.clock.monotonicMs() - startedMs;
     // Detecting a hung node helps only if the call can be retried.
-    const canWait = (call.waitsMs ?? 0) > 0 && call.repeatable === true;
-    const endsIfHung = canWait || (call.endsIfHung === true && this.hasOthers(new Set([channel.url])));
+    const canWait = call.waitsMs > 0 && call.repeatable;
+    const endsIfHung = canWait || (call.endsIfHung && this.hasOthers(new Set([channel.url])));
     using watch = endsIfHung ? channel.hangs.watch(caller.signal) : undefined;
     // Workers that wait put no load on the node.
     if (!isLongPoll) channel.health.begin();
@@ -322,7 +272,7 @@ export class ClusterCalls {
           : await traced('call a node', 'client', { 'server.address': channel.url }, (traceparent) =>
               traceparent === undefined ? ask() : ask({ [traceparentHeader]: traceparent }),
             );
-      const decoded = read(response);
+      const decoded = readResponse(call.response, response);
       // The duration of a publish depends on the peers that it waits for, so it says little about this node.
       channel.health.succeeded(method === 'GET' ? elapsedMs() : undefined);
       if (!isLongPoll) this.#options.onAttempt?.({ node: channel.url, outcome: 'ok', ms: elapsedMs() });
@@ -355,8 +305,7 @@ export class ClusterCalls {
       accept: 'application/json, text/event-stream',
       'content-type': 'application/json',
       [identityHeader]: this.#options.signer.sign(caller.identity),
-      // Tells nodes that this BFF supports cursors with watermarks.
-      [watermarksHeader]: '',
+      ...previousRelease.requiredHeaders,
       ...(caller.requestId === undefined ? {} : { [requestIdHeader]: caller.requestId }),
     };
   }
@@ -372,7 +321,7 @@ function withShorterWait(path: string, timeoutMs: number): string {
   return `${path}&waitMs=${Math.floor(timeoutMs / 2)}`;
 }
 
-function whomOf({ node, avoid }: Call): string {
+function whomOf({ node, avoid }: CallOptions): string {
   if (node !== undefined) return `the node ${node}`;
   return avoid === undefined || avoid.size === 0
     ? 'any node of the cluster'

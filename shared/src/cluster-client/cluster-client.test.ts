@@ -22,17 +22,17 @@ test('publishes and reads back by topic, page, id and proof', async () => {
   const { results, token, acknowledged } = await client.publish(ada, { messages: [draft, draft], acks: 3 });
   assert.equal(acknowledged, true);
   assert.deepEqual(
-    (await client.topics(ada, { limit: 10 })).items.map(({ name }) => name),
+    (await client.call(ada, 'listTopics', { limit: 10 })).items.map(({ name }) => name),
     ['t'],
   );
-  assert.equal((await client.topic(ada, 't', token))?.count, 2);
+  assert.equal((await client.find(ada, 'readTopic', { topic: 't', consistency: token }))?.count, 2);
   const page = await client.messages(ada, 't', { limit: 1, direction: 'backward', consistency: token });
   assert.equal(page.items[0]?.id, results[1]?.id);
   assert.equal(page.hasPrevious, true);
   const id = String(results[0]?.id);
   assert.equal((await client.message(ada, id))?.author, 'ada');
   assert.equal((await client.proof(ada, id))?.head.size, 2);
-  assert.equal((await client.sync(ada, { limit: 10 })).items.length, 2);
+  assert.equal((await client.call(ada, 'sync', { limit: 10 })).items.length, 2);
 });
 
 test('reads that follow a publish show it, even if no other node has it yet', async () => {
@@ -45,8 +45,8 @@ test('reads that follow a publish show it, even if no other node has it yet', as
     const topic = `new-${i}`;
     const { results } = await client.publish(ada, { messages: [{ topic, body: 'x' }] });
     assert.equal((await client.messages(ada, topic, { limit: 1 })).items[0]?.id, results[0]?.id);
-    assert.equal((await client.topic(ada, topic))?.count, 1);
-    const { items } = await client.topics(ada, { limit: 100 });
+    assert.equal((await client.find(ada, 'readTopic', { topic }))?.count, 1);
+    const { items } = await client.call(ada, 'listTopics', { limit: 100 });
     assert.ok(items.some(({ name }) => name === topic));
   }
   await client.stop();
@@ -55,17 +55,17 @@ test('reads that follow a publish show it, even if no other node has it yet', as
 test('missing data is undefined; errors of a node are passed on', async () => {
   await using under = await startClient();
   const { client } = under;
-  assert.equal(await client.topic(ada, 'none'), undefined);
+  assert.equal(await client.find(ada, 'readTopic', { topic: 'none' }), undefined);
   assert.equal(await client.message(ada, 'f'.repeat(64)), undefined);
   assert.equal(await client.proof(ada, 'f'.repeat(64)), undefined);
-  await assert.rejects(client.topic(ada, 'not allowed'), withCode('INVALID_TOPIC'));
+  await assert.rejects(client.find(ada, 'readTopic', { topic: 'not allowed' }), withCode('INVALID_TOPIC'));
   const reader = { identity: { subject: 'bob', scopes: ['messages:read' as const] } };
   await assert.rejects(client.publish(reader, { messages: [draft] }), withCode('FORBIDDEN'));
 });
 
 test('sends the caller and the request id to nodes, and fetches the membership as itself', async () => {
   await using under = await startClient(1);
-  await under.client.topics({ ...ada, requestId: 'r-1' }, { limit: 1 });
+  await under.client.call({ ...ada, requestId: 'r-1' }, 'listTopics', { limit: 1 });
   const seen = under.cluster.nodes[0]?.requests.map(({ caller, requestId, url }) => [url, caller.subject, requestId]);
   assert.deepEqual(seen, [
     ['/v1/members', 'test', undefined],
@@ -78,7 +78,7 @@ test('discovers the other nodes through one seed, and works without that seed af
   const client = clientFor(under.cluster.seeds.slice(0, 1));
   await client.publish(ada, { messages: [draft] });
   await under.cluster.nodes[0]?.stop();
-  for (let i = 0; i < 20; i++) assert.equal((await client.topic(ada, 't'))?.count, 1);
+  for (let i = 0; i < 20; i++) assert.equal((await client.find(ada, 'readTopic', { topic: 't' }))?.count, 1);
   for (let i = 0; i < 5; i++) await client.publish(ada, { messages: [draft] });
   await client.stop();
 });
@@ -86,7 +86,7 @@ test('discovers the other nodes through one seed, and works without that seed af
 test('keeps the other nodes if a node that has just started reports only itself', async () => {
   await using under = await startClient();
   const { client, cluster } = under;
-  await client.topics(ada, { limit: 1 });
+  await client.call(ada, 'listTopics', { limit: 1 });
   for (const node of cluster.nodes) {
     node.isAlone = true;
     node.requests.length = 0;
@@ -96,7 +96,7 @@ test('keeps the other nodes if a node that has just started reports only itself'
     requests.some(({ url }) => url.startsWith('/v1/topics'));
   // A slow node gets fewer calls for a while.
   const impatient = { ...ada, signal: AbortSignal.timeout(30_000) };
-  while (!cluster.nodes.every(wasCalled)) await client.topics(impatient, { limit: 1 });
+  while (!cluster.nodes.every(wasCalled)) await client.call(impatient, 'listTopics', { limit: 1 });
 });
 
 test('a node that has just failed is kept although a newly started one does not report it', async () => {
@@ -108,16 +108,16 @@ test('a node that has just failed is kept although a newly started one does not 
   const client = clientFor([first.url], 10_000, ({ outcome }) => {
     if (outcome === 'failed') failures++;
   });
-  await client.topics(ada, { limit: 1 });
+  await client.call(ada, 'listTopics', { limit: 1 });
   const port = Number(new URL(second.url).port);
   await second.stop();
-  while (failures === 0) await client.topics(ada, { limit: 1 });
+  while (failures === 0) await client.call(ada, 'listTopics', { limit: 1 });
   first.isAlone = true;
   await third.stop();
   await client.requireReachable();
   await second.start(port);
   await first.stop();
-  assert.deepEqual(await client.topics(ada, { limit: 1 }), none);
+  assert.deepEqual(await client.call(ada, 'listTopics', { limit: 1 }), none);
   await client.stop();
 });
 
@@ -145,7 +145,7 @@ test('retries once if no node could be reached', async () => {
     // The first request was for the membership.
     if (outcome === 'failed' && ++failures === 2) refused.resolve();
   });
-  const asked = client.topics(ada, { limit: 1 });
+  const asked = client.call(ada, 'listTopics', { limit: 1 });
   await refused.promise;
   await node.start(port);
   assert.deepEqual(await asked, none);
@@ -158,19 +158,19 @@ test('the durations of calls do not include those that wait for jobs', async () 
   });
   let calls = 0;
   const client = clientFor([node.url], 10_000, () => calls++);
-  await client.queues.lease(ada, 'invoices', {});
+  await client.call(ada, 'lease', { group: 'invoices' });
   const before = calls;
-  await client.queues.lease(ada, 'invoices', { waitMs: 20_000 });
+  await client.call(ada, 'lease', { group: 'invoices', waitMs: 20_000 });
   assert.equal(calls, before);
-  await client.queues.lease(ada, 'invoices', {});
+  await client.call(ada, 'lease', { group: 'invoices' });
   assert.equal(calls, before + 1);
   await client.stop();
 });
 
 test('spreads calls over the nodes', async () => {
   await using under = await startClient();
-  await under.client.members(ada);
-  await Promise.all(Array.from({ length: 60 }, () => under.client.topics(ada, { limit: 1 })));
+  await under.client.call(ada, 'members', {});
+  await Promise.all(Array.from({ length: 60 }, () => under.client.call(ada, 'listTopics', { limit: 1 })));
   for (const { requests, name } of under.cluster.nodes) assert.ok(requests.length > 5, `${name}: ${requests.length}`);
 });
 
@@ -237,20 +237,20 @@ test('avoids a node that is catching up, unless there is no other', async () => 
   const client = clientFor(under.cluster.seeds);
   await client.requireReachable();
   const asked = (): number => last.requests.filter(({ url }) => url.startsWith('/v1/topics')).length;
-  for (let i = 0; i < 30; i++) await client.topics(ada, { limit: 1 });
+  for (let i = 0; i < 30; i++) await client.call(ada, 'listTopics', { limit: 1 });
   assert.equal(asked(), 0);
   for (const node of nodes) node.catchUp = catchUp;
   await client.requireReachable();
-  for (let i = 0; i < 30; i++) await client.topics(ada, { limit: 1 });
+  for (let i = 0; i < 30; i++) await client.call(ada, 'listTopics', { limit: 1 });
   assert.ok(asked() > 0, 'all of them catch up');
   await client.stop();
 });
 
 test('throws UNAVAILABLE with a retry delay if no node can be reached', async () => {
   await using under = await startClient(2);
-  await under.client.topics(ada, { limit: 1 });
+  await under.client.call(ada, 'listTopics', { limit: 1 });
   await under.cluster.stop();
-  await assert.rejects(under.client.topics(ada, { limit: 1 }), (error) => {
+  await assert.rejects(under.client.call(ada, 'listTopics', { limit: 1 }), (error) => {
     assert.ok(error instanceof GrapevineError);
     assert.equal(error.code, 'UNAVAILABLE');
     assert.equal(error.retryAfterSeconds, 1);
@@ -268,9 +268,10 @@ test('a call with a token skips nodes that are behind it', async () => {
   for (const node of nodes.slice(1)) node.state = 'dead';
   const { token } = await writer.publish(ada, { messages: [draft] });
   for (const node of nodes) node.state = 'alive';
-  for (let i = 0; i < 10; i++) assert.equal((await under.client.topic(ada, 't', token))?.count, 1);
+  for (let i = 0; i < 10; i++)
+    assert.equal((await under.client.find(ada, 'readTopic', { topic: 't', consistency: token }))?.count, 1);
   await nodes[0]?.stop();
-  await assert.rejects(under.client.topic(ada, 't', token), withCode('NOT_YET'));
+  await assert.rejects(under.client.find(ada, 'readTopic', { topic: 't', consistency: token }), withCode('NOT_YET'));
   await writer.stop();
 });
 
@@ -279,8 +280,8 @@ test('a node may wait for a token for only half of a short timeout, so that its 
   const token = encodeToken(new Map());
   for (const timeoutMs of [1_900, 60_000]) {
     const client = clientFor([node.url], timeoutMs);
-    await client.topics(ada, { limit: 1, consistency: token });
-    await client.topics(ada, { limit: 1 });
+    await client.call(ada, 'listTopics', { limit: 1, consistency: token });
+    await client.call(ada, 'listTopics', { limit: 1 });
     await client.stop();
   }
   const waits = node.asked.map((path) => new URL(path, node.url).searchParams.get('waitMs'));
@@ -372,7 +373,7 @@ test('a call ends at the deadline of the caller, if that is earlier than the tim
   // Longer than the test may take: only the caller's own deadline can end the call.
   const client = clientFor([hanging.url], 600_000);
   const impatient = { ...ada, deadlineMs: systemClock.monotonicMs() + 100 };
-  await assert.rejects(client.topics(impatient, { limit: 1 }), withCode('UPSTREAM_TIMEOUT'));
+  await assert.rejects(client.call(impatient, 'listTopics', { limit: 1 }), withCode('UPSTREAM_TIMEOUT'));
   await client.stop();
 });
 
@@ -381,7 +382,7 @@ test('a short deadline of the caller does not count against the node', async () 
   const outcomes: string[] = [];
   const client = clientFor([slow.url], 600_000, ({ outcome }) => void outcomes.push(outcome));
   const hurried = { ...ada, deadlineMs: systemClock.monotonicMs() + 500 };
-  await assert.rejects(client.topics(hurried, { limit: 1 }), withCode('UPSTREAM_TIMEOUT'));
+  await assert.rejects(client.call(hurried, 'listTopics', { limit: 1 }), withCode('UPSTREAM_TIMEOUT'));
   assert.ok(!outcomes.includes('failed'));
   await client.stop();
 });
@@ -390,7 +391,7 @@ test('a read that meets a hung node still has time for another one', async () =>
   await using under = await startClient(1);
   await using hanging = await startScriptedNode(() => undefined, under.cluster.seeds);
   const client = clientFor([hanging.url], 400);
-  for (let i = 0; i < 6; i++) await client.topics(ada, { limit: 1 });
+  for (let i = 0; i < 6; i++) await client.call(ada, 'listTopics', { limit: 1 });
   assert.ok(hanging.asked.length > 0, 'the hanging node was tried');
   await client.stop();
 });
@@ -436,7 +437,7 @@ test('invalid responses count as a failure of the node and are never passed on',
   for (const body of answers) {
     await using wrong = await startScriptedNode((_request, response) => response.end(body));
     const client = clientFor([wrong.url]);
-    await assert.rejects(client.topics(ada, { limit: 1 }), withCode('UPSTREAM_FAILED'), body);
+    await assert.rejects(client.call(ada, 'listTopics', { limit: 1 }), withCode('UPSTREAM_FAILED'), body);
     await client.stop();
   }
 });
@@ -445,7 +446,7 @@ test('if nodes have another key, the error does not blame the client', async () 
   const cluster = await startFakeCluster(2, fixedKey(new Uint8Array(32).fill(8)));
   const client = clientFor(cluster.seeds);
   const refused = { code: 'INTERNAL_AUTH_FAILED', message: /secrets\.clusterKeyFile differs/ };
-  await assert.rejects(client.topics(ada, { limit: 1 }), refused);
+  await assert.rejects(client.call(ada, 'listTopics', { limit: 1 }), refused);
   await assert.rejects(client.requireReachable(), refused);
   await client.stop();
   await cluster.stop();
@@ -455,7 +456,9 @@ test('a call ends when its caller disconnects', async () => {
   await using hanging = await startScriptedNode(() => gone.abort());
   const gone = new AbortController();
   const client = clientFor([hanging.url], 60_000);
-  await assert.rejects(client.topics({ ...ada, signal: gone.signal }, { limit: 1 }), { name: 'AbortError' });
+  await assert.rejects(client.call({ ...ada, signal: gone.signal }, 'listTopics', { limit: 1 }), {
+    name: 'AbortError',
+  });
   await client.stop();
 });
 
@@ -465,7 +468,7 @@ test('ignores addresses in a membership that are not http URLs', async () => {
     ['file:///etc/passwd', 'nonsense', ''],
   );
   const client = clientFor([odd.url]);
-  for (let i = 0; i < 5; i++) await client.topics(ada, { limit: 1 });
+  for (let i = 0; i < 5; i++) await client.call(ada, 'listTopics', { limit: 1 });
   assert.equal(odd.asked.length, 5);
   await client.stop();
 });
@@ -475,18 +478,18 @@ test('heads, roots and comparisons come from the requested node', async () => {
   const { client } = under;
   const { results } = await client.publish(ada, { messages: [draft, draft] });
   const origin = String(results[0]?.origin);
-  const heads = await client.heads(ada, 'node-2');
+  const heads = await client.callAt(ada, 'node-2', 'heads', {});
   assert.equal(heads.node, 'node-2');
   assert.equal(await client.rootAt(ada, 'node-3', origin, 2), heads.heads.find((head) => head.origin === origin)?.root);
   assert.equal(await client.rootAt(ada, 'node-3', origin, 3), undefined);
-  assert.equal((await client.compare(ada, 'node-1', 'node-3')).verdict, 'equal');
-  await assert.rejects(client.heads(ada, 'node-9'), (error) => {
+  assert.equal((await client.callAt(ada, 'node-1', 'compare', { peer: 'node-3' })).verdict, 'equal');
+  await assert.rejects(client.callAt(ada, 'node-9', 'heads', {}), (error) => {
     assert.ok(withCode('NOT_FOUND')(error));
     assert.match(String(error), /node-1, node-2, node-3/);
     return true;
   });
   await under.cluster.nodes[1]?.stop();
-  await assert.rejects(client.heads(ada, 'node-2'), (error) => {
+  await assert.rejects(client.callAt(ada, 'node-2', 'heads', {}), (error) => {
     assert.ok(withCode('UNAVAILABLE')(error));
     assert.match(String(error), /node-2/);
     return true;

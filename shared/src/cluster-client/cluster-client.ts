@@ -1,59 +1,21 @@
 import type { Readable } from 'node:stream';
-import type { z } from 'zod';
 import { readingPlace, splitCursor } from '../contracts/cursor.ts';
-import { type ForgetRequest, type ForgetResponse, forgetResponseSchema } from '../contracts/forget.ts';
 import { watermarksHeader } from '../contracts/headers.ts';
 import { limits } from '../contracts/limits.ts';
+import type { Member, Message, MessagesResponse, PublishRequestInput, PublishResponse } from '../contracts/node-api.ts';
 import {
-  type SchemaInfo,
-  type SchemaResponse,
-  type SetSchemaRequestInput,
-  type SetSchemaResponse,
-  schemaInfoSchema,
-  schemaResponseSchema,
-  schemasResponseSchema,
-  setSchemaResponseSchema,
-} from '../contracts/message-schema.ts';
-import {
-  type Comparison,
-  comparisonSchema,
-  type EraseRequestInput,
-  type EraseResponse,
-  eraseResponseSchema,
-  type Fork,
-  forksResponseSchema,
-  type HeadsResponse,
-  headsResponseSchema,
-  type Member,
-  type MembersResponse,
-  type Message,
-  type MessagesResponse,
-  membersResponseSchema,
-  messagesByIdResponseSchema,
-  messagesResponseSchema,
-  originRootResponseSchema,
-  type PublishRequestInput,
-  type PublishResponse,
-  type PublishResult,
-  publishResponseSchema,
-  type SyncResponse,
-  syncResponseSchema,
-  type Topic,
-  type TopicsResponse,
-  topicSchema,
-  topicsResponseSchema,
-} from '../contracts/node-api.ts';
-import { type MessageProof, messageProofSchema } from '../contracts/proof.ts';
-import {
-  type RepairReport,
-  type RepairRequestInput,
-  repairReportSchema,
-  repairResponseMs,
-} from '../contracts/repair.ts';
+  type OperationName,
+  type Operations,
+  operations,
+  type RequestOf,
+  type ResponseOf,
+} from '../contracts/operations.ts';
+import type { MessageProof } from '../contracts/proof.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
 import type { Stoppable } from '../lifecycle.ts';
+import { hasAllKeys } from './call.ts';
 import type { Caller } from './caller.ts';
-import { type Call, type CallResponse, type CallsOptions, ClusterCalls } from './cluster-calls.ts';
+import { type CallResponse, type CallsOptions, ClusterCalls } from './cluster-calls.ts';
 import {
   currentToken,
   type ErasureEvent,
@@ -65,36 +27,19 @@ import {
 } from './message-stream.ts';
 import { OwnWrites } from './own-writes.ts';
 import { QueueCalls } from './queue-calls.ts';
+import { foundIn } from './responses.ts';
 import { type Sighting, sightings } from './sightings.ts';
 import { TopicChanges } from './topic-changes.ts';
 
-export interface PageRequest {
-  readonly limit: number;
-  /** A complete cursor with watermarks, so that the page includes messages that arrived late and sort before it. */
-  readonly after?: string | undefined;
-  readonly before?: string | undefined;
-  readonly direction?: 'forward' | 'backward';
-  /** Filters by author, key and time: from `fromMs` (inclusive) to `untilMs` (exclusive), in milliseconds since 1970. */
-  readonly author?: string | undefined;
-  readonly key?: string | undefined;
-  readonly fromMs?: number | undefined;
-  readonly untilMs?: number | undefined;
+/** Operations for which the caller names no node. */
+type ClusterOperation = {
+  [Name in OperationName]: Operations[Name]['node'] extends 'named' ? never : Name;
+}[OperationName];
+
+/** `after` is a complete cursor with watermarks, so that the page includes messages that arrived late and sort before it. */
+export interface PageRequest extends Omit<RequestOf<'readPage'>, 'topic'> {
   /** Only the newest message of each key, without keys that ended. */
   readonly newestPerKey?: boolean;
-  /** A consistency token: the response includes everything that it covers. */
-  readonly consistency?: string | undefined;
-}
-
-export interface SyncRequest {
-  readonly since?: string | undefined;
-  readonly topics?: readonly string[];
-  /** Only messages that are the newest of their key. */
-  readonly newestPerKey?: boolean;
-  readonly limit: number;
-  /** Whether the response includes the messages that were erased. */
-  readonly erasures?: boolean | undefined;
-  /** A consistency token: the response includes everything that it covers. */
-  readonly consistency?: string | undefined;
 }
 
 export interface MessageStreamRequest extends StreamRequest {
@@ -108,8 +53,7 @@ export interface PublishOrder extends PublishRequestInput {
 }
 
 /** `acknowledged` is false if fewer than `acks` nodes had all messages in time. The messages are accepted, but not yet on enough nodes. */
-export interface PublishOutcome extends Omit<PublishResponse, 'results'> {
-  readonly results: readonly (PublishResult & { readonly idMayChange: boolean })[];
+export interface PublishOutcome extends PublishResponse {
   readonly acknowledged: boolean;
 }
 
@@ -131,18 +75,57 @@ const maxMetricsBytes = 1024 * 1024;
  */
 export class ClusterClient implements Stoppable {
   readonly name = 'cluster client';
-  readonly queues: QueueCalls;
+  readonly #queues: QueueCalls;
   readonly #calls: ClusterCalls;
   readonly #writes = new OwnWrites();
 
   constructor(options: CallsOptions) {
     this.#calls = new ClusterCalls(options);
-    this.queues = new QueueCalls(this.#calls);
+    this.#queues = new QueueCalls(this.#calls);
   }
 
   /** Publishes and erasures that have ended so far. `TopicChanges` needs their number from before a read. */
   get writes(): number {
     return this.#writes.count;
+  }
+
+  /** Calls an operation at the node that the table of operations chooses, and retries it as far as the table allows. */
+  call<Name extends ClusterOperation>(caller: Caller, name: Name, request: RequestOf<Name>): Promise<ResponseOf<Name>> {
+    switch (operations[name].node) {
+      case 'owner':
+        return this.#queues.callOwner(caller, name, request);
+      case 'withQueues':
+        return this.#queues.callAny(caller, name, request);
+      default:
+        return this.#callNodes(caller, name, request);
+    }
+  }
+
+  /** Like `call`, but returns `undefined` instead of throwing `NOT_FOUND`. */
+  async find<Name extends ClusterOperation>(
+    caller: Caller,
+    name: Name,
+    request: RequestOf<Name>,
+  ): Promise<ResponseOf<Name> | undefined> {
+    try {
+      return await this.call(caller, name, request);
+    } catch (error) {
+      if (error instanceof GrapevineError && error.code === 'NOT_FOUND') return undefined;
+      throw error;
+    }
+  }
+
+  /** Calls an operation only at the node `nodeName`. Throws `UPSTREAM_FAILED` if the response names another node as its `node`. */
+  async callAt<Name extends OperationName>(
+    caller: Caller,
+    nodeName: string,
+    name: Name,
+    request: RequestOf<Name>,
+  ): Promise<ResponseOf<Name>> {
+    const body = foundIn((await this.#calls.call(caller, name, request, { node: nodeName })).body);
+    const { node = nodeName } = body as { readonly node?: string };
+    if (node === nodeName) return body;
+    throw otherNode(nodeName, node);
   }
 
   /**
@@ -159,54 +142,28 @@ export class ClusterClient implements Stoppable {
     { requireAcks = false, ...request }: PublishOrder,
     affinity?: string,
   ): Promise<PublishOutcome> {
-    const repeatable = request.messages.every(({ idempotencyKey }) => idempotencyKey !== undefined);
-    if (requireAcks && !repeatable) {
+    if (requireAcks && !hasAllKeys(request)) {
       const message = 'requireAcks: expected an idempotency key for every message, so that a retry is safe.';
       throw new GrapevineError('INVALID_ARGUMENT', message);
     }
     const firstKey = request.messages.find(({ idempotencyKey }) => idempotencyKey !== undefined)?.idempotencyKey;
     const preferred = affinity ?? (firstKey === undefined ? undefined : `${caller.identity.subject}\0${firstKey}`);
     const { acks = 1, timeoutMs } = request;
-    const { body, status } = await this.#write(
-      this.#calls.call(caller, publishResponseSchema, {
-        method: 'POST',
-        path: '/v1/messages',
-        ...(preferred === undefined ? {} : { affinity: preferred }),
-        body: JSON.stringify(request),
-        repeatable,
-        // A publish with one ack does not wait for other nodes.
-        waitsMs: acks > 1 ? (timeoutMs ?? 5_000) : 0,
-        group: `${acks} ${acks > 1 ? timeoutMs : ''} ${firstKey === undefined ? '' : 'with keys'}`,
-      }),
-      request.messages.map(({ topic }) => topic),
-    );
-    const results = body.results.map((result, i) => {
-      // Older nodes do not send this field.
-      const hasKey = request.messages[i]?.idempotencyKey !== undefined;
-      return { ...result, idMayChange: result.idMayChange ?? hasKey };
-    });
-    const acknowledged = status === 201;
+    const group = `${acks} ${acks > 1 ? timeoutMs : ''} ${firstKey === undefined ? '' : 'with keys'}`;
+    const topics = request.messages.map(({ topic }) => topic);
+    let response: CallResponse<PublishResponse | GrapevineError> | undefined;
+    try {
+      response = await this.#calls.call(caller, 'publish', request, { affinity: preferred, group });
+    } finally {
+      this.#wrote(response?.node, topics);
+    }
+    const { results, token } = foundIn(response.body);
+    const acknowledged = response.status === 201;
     if (requireAcks && !acknowledged) {
       const heldBy = Math.min(...results.map((result) => result.heldBy));
       throw new GrapevineError('TOO_FEW_COPIES', `Expected copies on ${acks} nodes, found ${heldBy} in time.`);
     }
-    return { results, token: body.token, acknowledged };
-  }
-
-  /** Returns topics in byte order of their names, starting after the name `after`. */
-  async topics(
-    caller: Caller,
-    page: { readonly limit: number; readonly after?: string | undefined; readonly consistency?: string | undefined },
-  ): Promise<TopicsResponse> {
-    const path = `/v1/topics${queryOf({ ...page })}`;
-    return (await this.#calls.call(caller, topicsResponseSchema, { method: 'GET', path, prefers: this.#nodeWith() }))
-      .body;
-  }
-
-  /** Returns a topic; `undefined` if it has no messages. */
-  async topic(caller: Caller, name: string, consistency?: string): Promise<Topic | undefined> {
-    const path = `/v1/topics/${encodeURIComponent(name)}${queryOf({ consistency })}`;
-    return (await this.#calls.find(caller, topicSchema, { method: 'GET', path, prefers: this.#nodeWith(name) })).body;
+    return { results, token, acknowledged };
   }
 
   /** Returns one page of a topic, in topic order for both directions. */
@@ -217,15 +174,12 @@ export class ClusterClient implements Stoppable {
   ): Promise<MessagesResponse> {
     const after = page.after === undefined ? undefined : readingPlace(page.after);
     const before = page.before === undefined ? undefined : splitCursor(page.before);
-    const query = queryOf({ ...page, after: after?.position, before: before?.position });
-    const { body } = await this.#calls.call(caller, messagesResponseSchema, {
-      method: 'GET',
-      path: `/v1/topics/${encodeURIComponent(topic)}/${newestPerKey ? 'state' : 'messages'}${query}`,
-      // A header, because older nodes reject unknown query parameters.
+    const request = { ...page, topic, after: after?.position, before: before?.position };
+    const { body } = await this.#calls.call(caller, newestPerKey ? 'readState' : 'readPage', request, {
       headers: { [watermarksHeader]: after?.watermarks ?? '' },
-      prefers: this.#nodeWith(topic),
+      prefers: this.#lastWriter(topic),
     });
-    return body;
+    return foundIn(body);
   }
 
   /**
@@ -242,13 +196,11 @@ export class ClusterClient implements Stoppable {
     const erased = new Set<string>();
     const search = this.#searchNodes(consistency, async (token, avoid, waitMs) => {
       const missing = ids.filter((id) => !found.has(id));
-      const { node, body } = await this.#calls.call(caller, messagesByIdResponseSchema, {
-        method: 'GET',
-        path: `/v1/messages${queryOf({ ids: missing.join(','), consistency: token, waitMs })}`,
-        avoid,
-      });
-      for (const message of body.items) if (message !== null) found.set(message.id, message);
-      for (const id of body.erased) erased.add(id);
+      const request = { ids: missing, consistency: token, waitMs };
+      const { node, body } = await this.#calls.call(caller, 'readMessages', request, { avoid });
+      const response = foundIn(body);
+      for (const message of response.items) if (message !== null) found.set(message.id, message);
+      for (const id of response.erased) erased.add(id);
       return { node, complete: ids.every((id) => found.has(id)) };
     });
     await search.catch((error: unknown) => {
@@ -277,13 +229,14 @@ export class ClusterClient implements Stoppable {
   async proof(caller: Caller, id: string, consistency?: string): Promise<MessageProof | undefined> {
     let proof: MessageProof | undefined;
     await this.#searchNodes(consistency, async (token, avoid, waitMs) => {
-      const { node, body } = await this.#calls.find(caller, messageProofSchema, {
-        method: 'GET',
-        path: `/v1/messages/${encodeURIComponent(id)}/proof${queryOf({ consistency: token, waitMs })}`,
-        avoid,
-      });
-      proof = body;
-      return { node, complete: body !== undefined };
+      const { node, body } = await this.#calls.call(
+        caller,
+        'proveMessage',
+        { id, consistency: token, waitMs },
+        { avoid },
+      );
+      proof = body instanceof GrapevineError ? undefined : body;
+      return { node, complete: proof !== undefined };
     });
     return proof;
   }
@@ -322,71 +275,11 @@ export class ClusterClient implements Stoppable {
    * Erases messages on all nodes, all of `ids` or none. Reads with the returned token do not return them any more. Throws `NOT_FOUND` if none of
    * the nodes asked has all of them, or the caller may not erase them.
    */
-  async erase(caller: Caller, request: EraseRequestInput): Promise<EraseResponse> {
-    const erased = await this.#findAtNodes(caller, eraseResponseSchema, {
-      method: 'POST',
-      path: '/v1/erasures',
-      body: JSON.stringify(request),
-      // Erasing twice has the same result.
-      repeatable: true,
-      waitsMs: (request.acks ?? 1) > 1 ? (request.timeoutMs ?? 5_000) : 0,
-    }).finally(() => this.#writes.add({ node: undefined, atMs: this.#calls.clock.monotonicMs() }));
+  async erase(caller: Caller, request: RequestOf<'erase'>): Promise<ResponseOf<'erase'>> {
+    const erased = await this.find(caller, 'erase', request).finally(() => this.#wrote(undefined));
     if (erased !== undefined) return erased;
     const which = request.ids.length === 1 ? `message ${request.ids[0]}` : 'one of these messages';
     throw new GrapevineError('NOT_FOUND', `There is no ${which} that this caller may erase.`);
-  }
-
-  /**
-   * Sets or removes the schema of a topic pattern, at a node that has everything that `consistency` covers, such as the previous version.
-   * Throws `SCHEMA_INVALID`, `SCHEMA_INCOMPATIBLE`, or `NOT_FOUND` if there is none to remove.
-   */
-  async setSchema(caller: Caller, request: SetSchemaRequestInput, consistency?: string): Promise<SetSchemaResponse> {
-    const changed = await this.#findAtNodes(caller, setSchemaResponseSchema, {
-      method: 'POST',
-      path: `/v1/schemas${queryOf({ consistency })}`,
-      body: JSON.stringify(request),
-      // Setting a schema twice has the same result.
-      repeatable: true,
-      waitsMs: (request.acks ?? 1) > 1 ? (request.timeoutMs ?? 5_000) : 0,
-    });
-    if (changed !== undefined) return changed;
-    throw new GrapevineError('NOT_FOUND', `There is no schema for ${request.pattern}.`);
-  }
-
-  /** Returns the schemas that cover a topic which the caller may read or write, in byte order of their patterns. */
-  async schemas(caller: Caller, consistency?: string): Promise<readonly SchemaInfo[]> {
-    const path = `/v1/schemas${queryOf({ consistency })}`;
-    return (await this.#findAtNodes(caller, schemasResponseSchema, { method: 'GET', path }))?.items ?? [];
-  }
-
-  /** Returns the schema for a pattern, or the one that applies to a topic; `undefined` if there is none. */
-  async schema(caller: Caller, pattern: string, consistency?: string): Promise<SchemaResponse | undefined> {
-    const path = `${schemaPath(pattern)}${queryOf({ consistency })}`;
-    return this.#findAtNodes(caller, schemaResponseSchema, { method: 'GET', path });
-  }
-
-  /** Checks a message body with the schema that `schema` returns, and returns that schema. Throws `SCHEMA_MISMATCH` or `NOT_FOUND`. */
-  async checkBody(caller: Caller, pattern: string, body: string): Promise<SchemaInfo> {
-    const matched = await this.#findAtNodes(caller, schemaInfoSchema, {
-      method: 'POST',
-      path: `${schemaPath(pattern)}/check`,
-      body: JSON.stringify({ body }),
-      repeatable: true,
-    });
-    if (matched !== undefined) return matched;
-    throw new GrapevineError('NOT_FOUND', `No schema applies to ${pattern}.`);
-  }
-
-  /** Returns entries that `since` does not cover, in order for each origin. */
-  async sync(caller: Caller, request: SyncRequest): Promise<SyncResponse> {
-    const { topics = [], erasures = false, newestPerKey = false, ...rest } = request;
-    const lists = {
-      topics: topics.length === 0 ? undefined : topics.join(','),
-      erasures: erasures ? 'true' : undefined,
-      newestPerKey: newestPerKey ? 'true' : undefined,
-    };
-    const path = `/v1/sync${queryOf({ ...rest, ...lists })}`;
-    return this.#get(caller, syncResponseSchema, path);
   }
 
   /**
@@ -424,48 +317,18 @@ export class ClusterClient implements Stoppable {
     return new TopicChanges(this.#calls, this.#writes, closesAfterMs);
   }
 
-  /** Returns the members that one live node knows; that node comes first. */
-  async members(caller: Caller): Promise<MembersResponse> {
-    return this.#get(caller, membersResponseSchema, '/v1/members');
-  }
-
   /** Returns the member record of the node `nodeName`, as that node itself reports it. */
   async member(caller: Caller, nodeName: string): Promise<Member> {
-    const { body } = await this.#calls.call(caller, membersResponseSchema, {
-      method: 'GET',
-      path: '/v1/members',
-      node: nodeName,
-    });
+    const body = await this.callAt(caller, nodeName, 'members', {});
     const own = body.members.find(({ name }) => name === nodeName);
     if (own !== undefined && body.self === nodeName) return own;
     throw otherNode(nodeName, body.self);
   }
 
-  /** Returns the heads of the node `nodeName`. */
-  async heads(caller: Caller, nodeName: string): Promise<HeadsResponse> {
-    const response = await this.#calls.call(caller, headsResponseSchema, {
-      method: 'GET',
-      path: '/v1/heads',
-      node: nodeName,
-    });
-    if (response.body.node === nodeName) return response.body;
-    throw otherNode(nodeName, response.body.node);
-  }
-
   /** Returns the root, in hex, over the first `size` entries of the origin's log on `nodeName`; `undefined` if the node has fewer entries. */
   async rootAt(caller: Caller, nodeName: string, origin: string, size: number): Promise<string | undefined> {
-    const response = await this.#calls.find(caller, originRootResponseSchema, {
-      method: 'GET',
-      path: `/v1/origins/${encodeURIComponent(origin)}/root${queryOf({ size })}`,
-      node: nodeName,
-    });
-    return response.body?.root;
-  }
-
-  /** Returns all forks that the node `nodeName` has recorded, open ones first. */
-  async forks(caller: Caller, nodeName: string): Promise<readonly Fork[]> {
-    const call = { method: 'GET', path: '/v1/forks', node: nodeName } as const;
-    return (await this.#calls.call(caller, forksResponseSchema, call)).body.forks;
+    const { body } = await this.#calls.call(caller, 'originRoot', { id: origin, size }, { node: nodeName });
+    return body instanceof GrapevineError ? undefined : body.root;
   }
 
   /** Returns the metrics of the node `nodeName` in the Prometheus text format. The caller limits the time with `signal`. */
@@ -481,46 +344,10 @@ export class ClusterClient implements Stoppable {
 
   /** Reports the messages of a topic as soon as each node shows them; see `sightings`. */
   async sightings(caller: Caller, topic: string): Promise<AsyncGenerator<Sighting, void, undefined>> {
-    const { members } = await this.members(caller);
+    const { members } = await this.call(caller, 'members', {});
     const counted = members.filter(({ state }) => state !== 'left').slice(0, limits.acks);
     const names = counted.map(({ name }) => name);
     return sightings(this.#calls, caller, names, topic);
-  }
-
-  /** Compares two nodes by their names. Node `a` does the comparison and verifies the signatures of `b`. */
-  async compare(caller: Caller, a: string, b: string): Promise<Comparison> {
-    const response = await this.#calls.call(caller, comparisonSchema, {
-      method: 'GET',
-      path: `/v1/compare${queryOf({ peer: b })}`,
-      node: a,
-    });
-    return response.body;
-  }
-
-  /** Makes the node `nodeName` check its stored data immediately and repair damage. */
-  async repair(caller: Caller, nodeName: string, request: RepairRequestInput): Promise<RepairReport> {
-    const response = await this.#calls.call(caller, repairReportSchema, {
-      method: 'POST',
-      path: '/v1/repair',
-      body: JSON.stringify(request),
-      node: nodeName,
-      repeatable: true,
-      waitsMs: repairResponseMs,
-    });
-    if (response.body.node === nodeName) return response.body;
-    throw otherNode(nodeName, response.body.node);
-  }
-
-  /** Makes the node `nodeName` forget a member; it tells the others. Throws `NODE_ALIVE` if the member is not gone. */
-  async forget(caller: Caller, nodeName: string, request: ForgetRequest): Promise<ForgetResponse> {
-    const response = await this.#calls.call(caller, forgetResponseSchema, {
-      method: 'POST',
-      path: '/v1/forget',
-      body: JSON.stringify(request),
-      node: nodeName,
-      repeatable: true,
-    });
-    return response.body;
   }
 
   /** For readiness checks. Throws `UNAVAILABLE` if no node responds, and `INTERNAL_AUTH_FAILED` if nodes do not accept this service. */
@@ -532,45 +359,29 @@ export class ClusterClient implements Stoppable {
     await this.#calls.stop();
   }
 
-  /**
-   * Asks further nodes if one responds with `NOT_FOUND`: it may not have the data yet, or be of a release without this path. Returns `undefined`
-   * if all do.
-   */
-  async #findAtNodes<Schema extends z.ZodType>(
+  async #callNodes<Name extends OperationName>(
     caller: Caller,
-    schema: Schema,
-    call: Omit<Call, 'avoid'>,
-  ): Promise<z.output<Schema> | undefined> {
-    const asked = new Set<string>();
-    for (let further = 0; further <= furtherNodesForMissing; further++) {
-      if (further > 0 && !this.#calls.hasOthers(asked)) break;
-      const { node, body } = await this.#calls.find(caller, schema, { ...call, avoid: asked });
-      if (body !== undefined) return body;
-      asked.add(node);
+    name: Name,
+    request: RequestOf<Name>,
+  ): Promise<ResponseOf<Name>> {
+    const choice = operations[name].node;
+    const prefers = choice === 'lastWriter' ? this.#lastWriter((request as { topic?: string }).topic) : undefined;
+    const avoid = new Set<string>();
+    for (let further = choice === 'withData' ? furtherNodesForMissing : 0; ; further--) {
+      const { node, body } = await this.#calls.call(caller, name, request, { avoid, prefers });
+      if (!(body instanceof GrapevineError)) return body;
+      if (further === 0 || !this.#calls.hasOthers(avoid.add(node))) throw body;
     }
-    return undefined;
   }
 
-  /** Remembers a write to these topics, whatever came of it. */
-  async #write<Body>(call: Promise<CallResponse<Body>>, topics: readonly string[]): Promise<CallResponse<Body>> {
-    let node: string | undefined;
-    try {
-      const response = await call;
-      ({ node } = response);
-      return response;
-    } finally {
-      this.#writes.add({ node, atMs: this.#calls.clock.monotonicMs() }, topics);
-    }
+  /** Remembers a write to these topics, or to any, whatever came of it. */
+  #wrote(node: string | undefined, topics?: readonly string[]): void {
+    this.#writes.add({ node, atMs: this.#calls.clock.monotonicMs() }, topics);
   }
 
   /** The node to read a topic from, or all topics, so that clients see what they have just written. */
-  #nodeWith(topic?: string): string | undefined {
+  #lastWriter(topic: string | undefined): string | undefined {
     return this.#writes.nodeWith(topic, this.#calls.clock.monotonicMs());
-  }
-
-  async #get<Schema extends z.ZodType>(caller: Caller, schema: Schema, path: string): Promise<z.output<Schema>> {
-    const response = await this.#calls.call(caller, schema, { method: 'GET', path });
-    return response.body;
   }
 }
 
@@ -588,15 +399,4 @@ async function readBounded(body: Readable, maxBytes: number): Promise<string> {
     chunks.push(chunk);
   }
   return Buffer.concat(chunks).toString();
-}
-
-function schemaPath(pattern: string): string {
-  return `/v1/schemas/${encodeURIComponent(pattern)}`;
-}
-
-/** Returns a query such as `?a=1&b=2` with all defined values. */
-function queryOf(values: Readonly<Record<string, string | number | undefined>>): string {
-  const query = new URLSearchParams();
-  for (const [name, value] of Object.entries(values)) if (value !== undefined) query.set(name, String(value));
-  return query.size === 0 ? '' : `?${query.toString()}`;
 }

@@ -20,7 +20,7 @@ export interface NodeReport {
   readonly state: MemberState;
   /** Start time in milliseconds since 1970. */
   readonly startedMs: number;
-  /** The code that the node runs; `null` if it did not respond or is of release 0.1.0. */
+  /** The code that the node runs; `null` if it did not respond. */
   readonly version: string | null;
   readonly commit: string | null;
   /** Supported versions of the node protocol. */
@@ -63,14 +63,14 @@ export interface ConsistencyReport {
 }
 
 /** The methods of `ClusterClient` that a report needs. */
-export type ReportSource = Pick<ClusterClient, 'members' | 'member' | 'heads' | 'rootAt'>;
+export type ReportSource = Pick<ClusterClient, 'call' | 'callAt' | 'member' | 'rootAt'>;
 
 /** Nodes in one report; the number of pairs grows with the square. */
 const maxNodes = limits.acks;
 /** Limit for reasons in characters, because they can contain text from other machines. */
 const maxReasonLength = 300;
 /** Default timeout of the report in milliseconds: a hung node is reported as unreachable instead of delaying the whole report. */
-const usualTimeoutMs = 3_000;
+const defaultTimeoutMs = 3_000;
 
 /**
  * Checks whether all members have the same messages: fetches the heads of each member and compares every pair at the smaller of their two
@@ -79,10 +79,10 @@ const usualTimeoutMs = 3_000;
 export async function consistencyReport(
   cluster: ReportSource,
   caller: Caller,
-  timeoutMs = usualTimeoutMs,
+  timeoutMs = defaultTimeoutMs,
 ): Promise<ConsistencyReport> {
   const timed = withTimeout(caller, timeoutMs);
-  const { members } = await cluster.members(caller);
+  const { members } = await cluster.call(caller, 'members', {});
   // The responding node comes first in the list. Sorted by name, the report does not depend on which node responded.
   const counted = members
     .filter(({ state }) => state !== 'left')
@@ -91,7 +91,9 @@ export async function consistencyReport(
   const reasons = new Map<number, string>();
   const [responses, records] = await Promise.all([
     Promise.all(
-      counted.map(({ name }, i) => unlessUnreachable(cluster.heads(timed, name), (why) => reasons.set(i, why))),
+      counted.map(({ name }, i) =>
+        unlessUnreachable(cluster.callAt(timed, name, 'heads', {}), (why) => reasons.set(i, why)),
+      ),
     ),
     Promise.all(counted.map(({ name }) => unlessUnreachable(cluster.member(timed, name)))),
   ]);
@@ -122,10 +124,10 @@ export function verdictOf(nodes: readonly NodeReport[], pairs: readonly PairRepo
 const { compare } = new Intl.Collator('en', { numeric: true });
 const byName = (a: Member, b: Member): number => compare(a.name, b.name);
 
-async function unlessUnreachable<Answer>(
-  call: Promise<Answer>,
+async function unlessUnreachable<Response>(
+  call: Promise<Response>,
   report: (reason: string) => void = () => {},
-): Promise<Answer | undefined> {
+): Promise<Response | undefined> {
   try {
     return await call;
   } catch (error) {

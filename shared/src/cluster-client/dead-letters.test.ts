@@ -4,16 +4,18 @@ import { GrapevineError } from '../errors/grapevine-error.ts';
 import { ada } from './cluster-client.fixture.ts';
 import { redrive } from './dead-letters.ts';
 
+const callOn = (handlers) => (_caller, operation, request) => handlers[operation](request);
+
 test('dead letters that arrive during a redrive are counted correctly', async () => {
   const jobs = ['a', 'b', 'c'].map((id) => ({ receipt: id, message: { id, key: null, headers: {} } }));
   const depths = [1, 2];
   const queues = {
-    inspect: async (_caller, group) =>
+    inspectGroup: async ({ group }) =>
       group === 'jobs' ? { topics: ['jobs'] } : { depth: depths.shift(), maxAttempts: 1_000 },
     lease: async () => ({ jobs }),
     settle: async () => {},
   };
-  const result = await redrive({ queues, publish: async () => {} }, ada, 'jobs');
+  const result = await redrive({ call: callOn(queues), publish: async () => {} }, ada, 'jobs');
   assert.deepEqual(result, { redriven: 3, refused: [], remaining: 2 });
 });
 
@@ -25,12 +27,12 @@ test('a letter stays if its group does not read its topic any more', async () =>
   }));
   const [published, outcomes] = [[], []];
   const queues = {
-    inspect: async () => ({ depth: 1, maxAttempts: 1_000, topics: ['new'] }),
+    inspectGroup: async () => ({ depth: 1, maxAttempts: 1_000, topics: ['new'] }),
     lease: async () => ({ jobs }),
-    settle: async (_caller, _group, { settlements }) => outcomes.push(...settlements.map(({ outcome }) => outcome)),
+    settle: async ({ settlements }) => outcomes.push(...settlements.map(({ outcome }) => outcome)),
   };
   const publish = async (_caller, { messages }) => published.push(...messages.map(({ topic }) => topic));
-  const { refused } = await redrive({ queues, publish }, ada, 'jobs');
+  const { refused } = await redrive({ call: callOn(queues), publish }, ada, 'jobs');
   assert.deepEqual([published, outcomes], [['new'], ['retry', 'done']]);
   assert.match(refused[0].detail, /does not read the topic old/);
 });
@@ -38,11 +40,11 @@ test('a letter stays if its group does not read its topic any more', async () =>
 test('a letter that was often refused can be repeated some seconds later', async () => {
   const settled = [];
   const queues = {
-    inspect: async () => ({ depth: 1, maxAttempts: 1_000, topics: ['jobs'] }),
+    inspectGroup: async () => ({ depth: 1, maxAttempts: 1_000, topics: ['jobs'] }),
     lease: async () => ({ jobs: [{ receipt: 'a', attempt: 20, message: { id: 'a', key: null, headers: {} } }] }),
-    settle: async (_caller, _group, { settlements }) => settled.push(...settlements),
+    settle: async ({ settlements }) => settled.push(...settlements),
   };
   const publish = () => Promise.reject(new GrapevineError('FORBIDDEN', 'No.'));
-  await redrive({ queues, publish }, ada, 'jobs');
+  await redrive({ call: callOn(queues), publish }, ada, 'jobs');
   assert.deepEqual(settled, [{ outcome: 'retry', receipt: 'a', reason: 'No.', delayMs: 10_000 }]);
 });

@@ -55,7 +55,7 @@ export interface Redrive {
 /** Longest time for which a refused letter lets later ones pass. An operator who has corrected the cause has to wait as long. */
 const maxRefusedMs = 10_000;
 
-type Cluster = Pick<ClusterClient, 'queues' | 'messagesByIds' | 'publish'>;
+type Cluster = Pick<ClusterClient, 'call' | 'messagesByIds' | 'publish'>;
 
 /** Returns the dead letters of a group that were not repeated since, oldest first. */
 export async function listDeadLetters(
@@ -64,7 +64,7 @@ export async function listDeadLetters(
   group: string,
   part: ListPart,
 ): Promise<DeadLetterList> {
-  const { unsettled, next } = await cluster.queues.inspect(caller, deadLetterTopic(group), part);
+  const { unsettled, next } = await cluster.call(caller, 'inspectGroup', { group: deadLetterTopic(group), ...part });
   const ids = unsettled.map(({ id }) => id);
   const messages = ids.length === 0 ? [] : await cluster.messagesByIds(caller, ids);
   // An erased one has nothing left to show or to repeat.
@@ -81,14 +81,14 @@ export async function listDeadLetters(
  */
 export async function redrive(cluster: Cluster, caller: Caller, group: string): Promise<Redrive> {
   requireScope(caller.identity, 'messages:write');
-  const { queues } = cluster;
   const dead = deadLetterTopic(group);
-  const { depth, maxAttempts } = await queues.inspect(caller, dead, { limit: 1 });
+  const { depth, maxAttempts } = await cluster.call(caller, 'inspectGroup', { group: dead, limit: 1 });
   if (depth === 0) return { redriven: 0, refused: [], remaining: 0 };
-  const { topics } = await queues.inspect(caller, group, { limit: 1 });
+  const { topics } = await cluster.call(caller, 'inspectGroup', { group, limit: 1 });
   // Letters that are refused a few times would otherwise move to a dead-letter topic of their own.
-  if (maxAttempts < limits.attempts) await queues.define(caller, dead, { maxAttempts: limits.attempts });
-  const { jobs } = await queues.lease(caller, dead, { count: limits.leasedJobs });
+  if (maxAttempts < limits.attempts)
+    await cluster.call(caller, 'defineGroup', { group: dead, maxAttempts: limits.attempts });
+  const { jobs } = await cluster.call(caller, 'lease', { group: dead, count: limits.leasedJobs });
   if (jobs.length === 0) return { redriven: 0, refused: [], remaining: depth };
   const refusals = await publishAll(cluster, caller, { group, topics }, jobs);
   const settlements = jobs.map(({ receipt, attempt }, i): SettleRequestInput['settlements'][number] => {
@@ -96,14 +96,14 @@ export async function redrive(cluster: Cluster, caller: Caller, group: string): 
     if (reason === undefined) return { outcome: 'done', receipt };
     return { outcome: 'retry', receipt, reason, delayMs: Math.min(attempt * 1_000, maxRefusedMs) };
   });
-  await queues.settle(caller, dead, { settlements });
+  await cluster.call(caller, 'settle', { group: dead, settlements });
   const refused = jobs.flatMap(({ message: { id } }, i) => {
     const refusal = refusals[i];
     return refusal === undefined ? [] : [{ id, code: refusal.code, detail: refusal.message }];
   });
   const redriven = jobs.length - refused.length;
   // More may have arrived meanwhile.
-  const { depth: remaining } = await queues.inspect(caller, dead, { limit: 1 });
+  const { depth: remaining } = await cluster.call(caller, 'inspectGroup', { group: dead, limit: 1 });
   return { redriven, refused, remaining };
 }
 

@@ -15,7 +15,7 @@ function node({ cluster }: ClientUnderTest, number: number): FakeNode {
 async function startWithLostNode(): Promise<ClientUnderTest> {
   const under = await startClient();
   // The client knows all nodes.
-  await under.client.members(ada);
+  await under.client.call(ada, 'members', {});
   await node(under, 3).stop();
   node(under, 3).state = 'dead';
   return under;
@@ -30,7 +30,7 @@ test('every running node forgets the lost one, and the client drops it', async (
   const admin = { identity: { subject: 'ada', scopes: ['cluster:admin' as const] } };
   const report = { node: 'node-3', origin: node(under, 3).origin, state: 'dead', missing: [], unreached: [] };
   assert.deepEqual(await forgetNode(client, admin, 'node-3', true), { ...report, dryRun: true });
-  assert.equal((await client.members(ada)).members.length, 3);
+  assert.equal((await client.call(ada, 'members', {})).members.length, 3);
   assert.deepEqual(await forgetNode(client, admin, 'node-3', false), { ...report, dryRun: false });
   for (const number of [1, 2]) assert.ok(node(under, number).forgotten.has('node-3'));
   await client.requireReachable();
@@ -43,7 +43,7 @@ test('every running node forgets the lost one, and the client drops it', async (
 
 test('also forgets a node whose machine accepts connections, but never responds', async () => {
   await using under = await startClient();
-  await under.client.members(ada);
+  await under.client.call(ada, 'members', {});
   node(under, 3).state = 'dead';
   node(under, 3).frozen = true;
   assert.deepEqual((await forgetNode(under.client, ada, 'node-3', false)).unreached, []);
@@ -84,15 +84,18 @@ test('refuses a node that still responds, whatever the others report', async () 
   assert.equal(node(under, 1).forgotten.size, 0);
 });
 
-test('says so if all other nodes are of a release that cannot forget', async () => {
+test('says so if none of the other nodes can forget it', async () => {
   await using under = await startWithLostNode();
   for (const number of [1, 2]) {
-    const failure = new GrapevineError('NOT_FOUND', 'This API has no path /v1/forget.');
+    const failure = new GrapevineError('NOT_FOUND', 'There is no member called node-3.');
     Object.defineProperty(node(under, number), 'failure', {
       get: () => (node(under, number).requests.at(-1)?.url === '/v1/forget' ? failure : undefined),
     });
   }
-  await assert.rejects(forgetNode(under.client, ada, 'node-3', false), withCode('UNAVAILABLE', /release 0\.1\.0/));
+  await assert.rejects(
+    forgetNode(under.client, ada, 'node-3', false),
+    withCode('UNAVAILABLE', /No node was able to forget node-3/),
+  );
 });
 
 test('forgets a lost node that the nodes which joined later do not know', async () => {
@@ -102,10 +105,9 @@ test('forgets a lost node that the nodes which joined later do not know', async 
   const versions = { lowest: 1, highest: 1 };
   const members = ['old', 'new'].map((name) => ({ name, origin: 'b'.repeat(32), versions, ...known }));
   const calls: ForgetCalls = {
-    members: async () => ({ members }),
+    call: async () => ({ members }),
     member: () => Promise.reject(new GrapevineError('UNAVAILABLE', 'it is gone')),
-    heads: () => Promise.reject(new GrapevineError('UNAVAILABLE', 'not needed')),
-    forget: async (_caller, node, { dryRun }) => {
+    callAt: async (_caller, node, _forget, { dryRun }) => {
       if (node === 'new') throw new GrapevineError('NOT_FOUND', 'There is no member called lost.');
       if (!dryRun) forgotten.push(node);
       return { node, member: { name: 'lost', origin, state: 'dead' }, missing: [] };

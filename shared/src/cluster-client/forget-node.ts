@@ -12,12 +12,12 @@ export interface ForgetReport {
   readonly dryRun: boolean;
   /** The logs of which the node reported more entries than any other node has. */
   readonly missing: readonly MissingLog[];
-  /** Nodes that did not confirm it: they did not respond, or are of release 0.1.0. They learn of it from the others. */
+  /** Nodes that did not confirm it, because they did not respond. They learn of it from the others. */
   readonly unreached: readonly string[];
 }
 
 /** The methods of `ClusterClient` that this needs. */
-export type ForgetCalls = Pick<ClusterClient, 'members' | 'member' | 'heads' | 'forget'>;
+export type ForgetCalls = Pick<ClusterClient, 'call' | 'callAt' | 'member'>;
 
 type Lost = Pick<Member, 'name' | 'state'>;
 
@@ -41,11 +41,12 @@ export async function forgetNode(
     ...caller,
     identity: { subject, scopes: [...new Set([...scopes, 'cluster:read' as const])] },
   };
-  const { members } = await cluster.members(reader);
+  const { members } = await cluster.call(reader, 'members', {});
   // Each step has its own timeout, because a lost node may use up that of the first one.
   const timed = (): Caller => ({ ...reader, signal: withTimeout(caller.signal) });
   const others = members.filter((one) => one.name !== name && (one.state === 'alive' || one.state === 'suspect'));
-  const plan = (node: string): Promise<ForgetResponse> => cluster.forget(timed(), node, { node: name, dryRun: true });
+  const plan = (node: string): Promise<ForgetResponse> =>
+    cluster.callAt(timed(), node, 'forget', { node: name, dryRun: true });
   // Nodes that joined after the loss do not know the lost one, and one of them may have returned `members`.
   const member =
     members.find((one) => one.name === name) ??
@@ -58,7 +59,7 @@ export async function forgetNode(
   const missing = await missingEverywhere(cluster, timed(), [...responses.values()]);
   const confirmed = dryRun
     ? responses
-    : await askAll(name, others, (node) => cluster.forget(timed(), node, { node: name, dryRun: false }));
+    : await askAll(name, others, (node) => cluster.callAt(timed(), node, 'forget', { node: name, dryRun: false }));
   const unreached = others.filter((one) => !confirmed.has(one.name)).map((one) => one.name);
   return { node: name, origin: member.origin, state: member.state, dryRun, missing, unreached };
 }
@@ -92,7 +93,7 @@ async function askAll(
     }),
   );
   if (found.size > 0) return found;
-  const reason = `No node was able to forget ${lost}. Nodes of release 0.1.0 cannot do this: replace one of them first.`;
+  const reason = `No node was able to forget ${lost}.`;
   throw new GrapevineError('UNAVAILABLE', reason, { retryAfterSeconds: 1 });
 }
 
@@ -112,7 +113,7 @@ async function missingEverywhere(
     });
   }
   if (missing.size === 0) return [];
-  const heads = await Promise.all(responses.map(({ node }) => orUndefined(cluster.heads(caller, node))));
+  const heads = await Promise.all(responses.map(({ node }) => orUndefined(cluster.callAt(caller, node, 'heads', {}))));
   for (const { origin, size } of heads.flatMap((response) => response?.heads ?? [])) {
     const known = missing.get(origin);
     if (known !== undefined && size > known.held) missing.set(origin, { ...known, held: size });

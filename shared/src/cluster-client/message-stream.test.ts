@@ -46,7 +46,7 @@ test('continues after a token, without gaps or duplicates', async () => {
   await using under = await startClient();
   const { client } = under;
   await publish(client, 'one', 'two', 'three');
-  const { token } = await client.sync(ada, { limit: 1 });
+  const { token } = await client.call(ada, 'sync', { limit: 1 });
   const stream = client.stream(ada, { since: token });
   assert.deepEqual(await take(stream, 2), ['two', 'three']);
   await stream.return(undefined);

@@ -2,16 +2,18 @@ import type { Readable } from 'node:stream';
 import { ZodError } from 'zod';
 import { type Backoff, jitteredBackoffMs } from '../backoff.ts';
 import { compiledIfBusy } from '../compiled-schema.ts';
+import { encodeRequest } from '../contracts/encode-request.ts';
 import { tokenSchema } from '../contracts/identifiers.ts';
 import { type Message, messageSchema } from '../contracts/message.ts';
-import { type ErasedMessage, erasedMessageSchema, rootResponseSchema } from '../contracts/node-api.ts';
+import { type ErasedMessage, erasedMessageSchema } from '../contracts/node-api.ts';
+import type { RequestOf } from '../contracts/operations.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
 import type { Caller } from './caller.ts';
 import type { ClusterCalls } from './cluster-calls.ts';
 import { eventBatches } from './event-stream.ts';
 import { NodeFailure } from './node-failure.ts';
 import { pause } from './pause.ts';
-import { failureAsError, mayRetryElsewhere } from './responses.ts';
+import { failureAsError, foundIn, mayRetryElsewhere } from './responses.ts';
 
 export interface MessageEvent {
   /** Covers this message and everything before it. Send it as `since` to continue after the message. */
@@ -29,7 +31,7 @@ export interface ErasureEvent extends ErasedMessage {
 interface Feed<Event extends { readonly token: string }> {
   /** The `event` field of its events. */
   readonly name: string;
-  readonly query: Readonly<Record<string, string>>;
+  readonly query: RequestOf<'stream'>;
   readonly decode: (token: string, data: unknown) => Event;
 }
 const messages: Feed<MessageEvent> = {
@@ -37,10 +39,10 @@ const messages: Feed<MessageEvent> = {
   query: {},
   decode: (token, data) => ({ token, message: compiledIfBusy(messageSchema).parse(data) }),
 };
-const newestMessages: Feed<MessageEvent> = { ...messages, query: { newestPerKey: 'true' } };
+const newestMessages: Feed<MessageEvent> = { ...messages, query: { newestPerKey: true } };
 const erasures: Feed<ErasureEvent> = {
   name: 'erased',
-  query: { erasures: 'true' },
+  query: { erasures: true },
   decode: (token, data) => ({ token, ...erasedMessageSchema.parse(data) }),
 };
 
@@ -126,7 +128,8 @@ async function* follow<Event extends { readonly token: string }>(
   try {
     let since = request.since ?? (await currentToken(calls, signal));
     while (!signal.aborted) {
-      const body = await openSomewhere(calls, caller, streamPath(request.topic, since, feed.query), signal);
+      const { path } = encodeRequest('stream', { topic: request.topic, since, ...feed.query });
+      const body = await openSomewhere(calls, caller, path, signal);
       const before = since;
       for await (const events of eventsIn(calls, body, feed)) {
         since = events.at(-1)?.token ?? since;
@@ -145,9 +148,8 @@ async function* follow<Event extends { readonly token: string }>(
  * are published before the next connection.
  */
 export async function currentToken(calls: ClusterCalls, signal: AbortSignal | undefined): Promise<string> {
-  const call = { method: 'GET', path: '/v1/root' } as const;
-  const answer = await calls.call({ ...calls.self, signal }, rootResponseSchema, call);
-  return answer.body.token;
+  const { body } = await calls.call({ ...calls.self, signal }, 'root', {});
+  return foundIn(body).token;
 }
 
 /** Opens a stream at any node. Retries all nodes, with increasing pauses, until one succeeds or `requestTimeoutMs` is over. */
@@ -198,9 +200,4 @@ async function* eventsIn<Event extends { readonly token: string }>(
   } finally {
     body.destroy();
   }
-}
-
-function streamPath(topic: string | undefined, since: string, query: Feed<never>['query']): string {
-  const parameters = { ...query, ...(topic === undefined ? {} : { topic }), since };
-  return `/v1/stream?${new URLSearchParams(parameters).toString()}`;
 }

@@ -18,7 +18,7 @@ test('calls go to the majority if the node that was asked first is cut off from 
   }
   const client = clientFor([alone.url]);
   t.after(() => client.stop());
-  const call = () => client.queues.list(ada, { limit: 1 });
+  const call = () => client.call(ada, 'listGroups', { limit: 1 });
   const reachesMajority = async () => (await call()) && majority.some(({ asked }) => asked.length > 0);
   await until('a node of the majority is called', reachesMajority, 10_000);
   const before = alone.asked.length;

@@ -3,7 +3,7 @@ import type { Clock } from '../clock.ts';
 import type { Member, MembersResponse } from '../contracts/node-api.ts';
 import type { MutualTls } from '../http/mutual-tls.ts';
 import type { Random } from '../random.ts';
-import type { Call } from './cluster-calls.ts';
+import type { CallOptions } from './call.ts';
 import { NodeChannel } from './node-channel.ts';
 import { NotAccepted } from './node-failure.ts';
 
@@ -90,7 +90,7 @@ export class NodeDirectory {
    */
   choose(
     avoid: ReadonlySet<string>,
-    { affinity, group, prefers }: Pick<Call, 'affinity' | 'group' | 'prefers'> = {},
+    { affinity, group, prefers }: Pick<CallOptions, 'affinity' | 'group' | 'prefers'> = {},
   ): NodeChannel | undefined {
     const allowed = [...this.#channels.values()].filter(({ url, state }) => !avoid.has(url) && state !== 'left');
     // `doubtful` usually lasts less than a millisecond, so it must not move a text to another node.

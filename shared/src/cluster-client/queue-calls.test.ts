@@ -20,12 +20,12 @@ test('workers that wait for jobs delay neither each other nor a settlement, and 
   const client = clientFor([node.url]);
   t.after(() => client.stop());
   const leases = Promise.allSettled(
-    Array.from({ length: workers }, () => client.queues.lease(ada, 'jobs', { waitMs: 30_000 })),
+    Array.from({ length: workers }, () => client.call(ada, 'lease', { group: 'jobs', waitMs: 30_000 })),
   );
   await until('all workers wait at the node', () => waiting.length === workers);
 
   const settlements = [{ outcome: 'done', receipt: `${'0'.repeat(32)}.1.1.1.1` }];
-  assert.deepEqual(await client.queues.settle(ada, 'jobs', { settlements }), { results: ['settled'] });
+  assert.deepEqual(await client.call(ada, 'settle', { group: 'jobs', settlements }), { results: ['settled'] });
 
   const checks = () => node.asked.filter((path) => path === '/healthz').length;
   await until('the node was checked twice', () => checks() >= 4);
@@ -44,7 +44,7 @@ test('a worker continues at the new owner when the one that it knows has lost it
   });
   const client = clientFor([node.url]);
   t.after(() => client.stop());
-  for (let i = 0; i < 2; i++) assert.deepEqual(await client.queues.lease(ada, 'jobs', {}), { jobs: [] });
+  for (let i = 0; i < 2; i++) assert.deepEqual(await client.call(ada, 'lease', { group: 'jobs' }), { jobs: [] });
   assert.deepEqual(script, []);
 });
 
@@ -57,7 +57,7 @@ test('the owner learns which attempt to lease jobs got no response', async (t) =
   });
   const client = clientFor([node.url]);
   t.after(() => client.stop());
-  await client.queues.lease(ada, 'jobs', {});
+  await client.call(ada, 'lease', { group: 'jobs' });
   await until('the owner has the report', () => abandoned.length > 0);
   assert.deepEqual([abandoned, new Set(calls).size], [[calls[0]], 2]);
 });
@@ -71,14 +71,14 @@ test('after an owner has used up the time of a call, the next call may go to any
   });
   const client = clientFor([node.url]);
   t.after(() => client.stop());
-  const lease = () => client.queues.lease({ ...ada, deadlineMs: performance.now() + 1_000 }, 'jobs', {});
+  const lease = () => client.call({ ...ada, deadlineMs: performance.now() + 1_000 }, 'lease', { group: 'jobs' });
   await assert.rejects(lease(), { message: /from the node node-0/ });
   await assert.rejects(lease(), ({ message }) => !message.includes('node-0'));
 });
 
 describe('a call waits for a node that pauses for longer than a health check', { concurrency: true }, () => {
   const settlements = [{ outcome: 'done', receipt: `${'0'.repeat(32)}.1.1.1.1` }];
-  const settle = (client) => client.queues.settle(ada, 'jobs', { settlements });
+  const settle = (client) => client.call(ada, 'settle', { group: 'jobs', settlements });
   const timesAsked = ({ asked }, action) => asked.filter((path) => path.endsWith(action)).length;
 
   /** A node that responds after 4 s. The other one names it as the owner. */
@@ -105,14 +105,14 @@ describe('a call waits for a node that pauses for longer than a health check', {
 
   test('if it is a replay, which would undo the work that follows it', async (t) => {
     const { node, client } = await startPaused(t, { hasOther: true });
-    await client.queues.replay(ada, 'jobs', { fromMs: 0 });
+    await client.call(ada, 'replayGroup', { group: 'jobs', fromMs: 0 });
     assert.equal(timesAsked(node, '/replay'), 1);
   });
 
   test('if the node is healthy, but slow reads occupy all connections', async (t) => {
     const { node, client } = await startPaused(t, { hasOther: true, isHealthy: true });
     const reader = { ...ada, deadlineMs: performance.now() + 5_000 };
-    const reads = Array.from({ length: 200 }, () => client.queues.inspect(reader, 'jobs', { limit: 1 }));
+    const reads = Array.from({ length: 200 }, () => client.call(reader, 'inspectGroup', { group: 'jobs', limit: 1 }));
     await Promise.allSettled([...reads, settle(client)]);
     assert.equal(timesAsked(node, '/settle'), 1);
   });
@@ -122,7 +122,7 @@ test('an owner that cannot be reached is no reason for a gateway to reject other
   await using node = await startScriptedNode((_request, response) => response.destroy());
   const client = clientFor([node.url]);
   t.after(() => client.stop());
-  const error = await client.queues.lease(ada, 'jobs', {}).catch((thrown) => thrown);
+  const error = await client.call(ada, 'lease', { group: 'jobs' }).catch((thrown) => thrown);
   assert.ok(error.status >= 500, error.code);
   assert.deepEqual([error.extensions.group, errorHeaders(error)[partialFailureHeader]], ['jobs', '1']);
 });

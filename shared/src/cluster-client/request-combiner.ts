@@ -2,6 +2,7 @@ import type { Clock, Timer } from '../clock.ts';
 import { compiledIfBusy } from '../compiled-schema.ts';
 import { identityHeader } from '../contracts/headers.ts';
 import { limits } from '../contracts/limits.ts';
+import { operations } from '../contracts/operations.ts';
 import { publishBatchResponseSchema } from '../contracts/publish-batch.ts';
 import { requestIdHeader } from '../http/problem-handler.ts';
 import { parseTraceparent, sampledFlag, traceparentHeader } from '../tracing/traceparent.ts';
@@ -33,7 +34,7 @@ export interface Combination {
   readonly needsHeaders: boolean;
 }
 const publishes: Combination = {
-  path: '/v1/publishes',
+  path: operations.publishBatch.path,
   list: 'publishes',
   maxItems: limits.publishBatch,
   waitsForGroup: true,
@@ -41,7 +42,7 @@ const publishes: Combination = {
 };
 /** Requests of workers that each have one job at a time. Jobs take different times, and `leaseCallHeader` identifies a lease. */
 export const works: Combination = {
-  path: '/v1/works',
+  path: operations.workBatch.path,
   list: 'works',
   maxItems: limits.leasedJobs,
   waitsForGroup: false,

@@ -1,4 +1,4 @@
-import type { z } from 'zod';
+import { z } from 'zod';
 import { compiledIfBusy } from '../compiled-schema.ts';
 import type { ErrorCode } from '../errors/catalogue.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
@@ -6,9 +6,6 @@ import { errorFromProblem } from '../errors/problem.ts';
 import { describeIssues } from '../http/parse.ts';
 import type { ChannelResponse } from './node-channel.ts';
 import { NodeFailure, NotAccepted } from './node-failure.ts';
-
-/** Decodes a response. Throws the error that the node returned, or `NodeFailure` for an invalid response. */
-export type Read<Body> = (response: ChannelResponse) => Body;
 
 /** Errors of a node that did not execute the request, while other nodes may be able to. */
 const didNothing: ReadonlySet<ErrorCode> = new Set([
@@ -32,21 +29,25 @@ const nodeErrors: ReadonlySet<ErrorCode> = new Set([
 /** `Retry-After` for clients while no node can be reached. Failed nodes are retried about as often. */
 const retryAfterSeconds = 1;
 
-export function reader<Schema extends z.ZodType>(schema: Schema): Read<z.output<Schema>> {
-  return (response) => {
-    if (response.status >= 400) throw refusalOf(response);
-    return decoded(schema, response);
-  };
+/**
+ * Decodes a response with the schema of its operation. Returns the node's error if that is `NOT_FOUND`, and throws others. Throws `NodeFailure`
+ * for an invalid response.
+ */
+export function readResponse(schema: z.ZodType = z.never(), response: ChannelResponse): unknown {
+  if (response.status >= 400) {
+    const refusal = refusalOf(response);
+    if (refusal instanceof GrapevineError && refusal.code === 'NOT_FOUND') return refusal;
+    throw refusal;
+  }
+  const parsed = compiledIfBusy(schema).safeParse(response.body);
+  if (parsed.success) return parsed.data;
+  throw new NodeFailure('broken', `sent an invalid response: ${describeIssues(parsed.error.issues)}`);
 }
 
-/** Like `reader`, but returns `undefined` if the node responds with `NOT_FOUND`. */
-export function readerOrMissing<Schema extends z.ZodType>(schema: Schema): Read<z.output<Schema> | undefined> {
-  return (response) => {
-    if (response.status < 400) return decoded(schema, response);
-    const refusal = refusalOf(response);
-    if (refusal instanceof GrapevineError && refusal.code === 'NOT_FOUND') return undefined;
-    throw refusal;
-  };
+/** Returns the body of a response, and throws it if it is the error `NOT_FOUND`. */
+export function foundIn<Body>(body: Body | GrapevineError): Body {
+  if (body instanceof GrapevineError) throw body;
+  return body;
 }
 
 /** Returns the error in a response. */
@@ -102,10 +103,4 @@ export function notAcceptedError(failure: NotAccepted): GrapevineError {
     retryAfterSeconds,
     cause: failure,
   });
-}
-
-function decoded<Schema extends z.ZodType>(schema: Schema, response: ChannelResponse): z.output<Schema> {
-  const parsed = compiledIfBusy(schema).safeParse(response.body);
-  if (parsed.success) return parsed.data;
-  throw new NodeFailure('broken', `sent an invalid response: ${describeIssues(parsed.error.issues)}`);
 }

@@ -1,3 +1,4 @@
+import { encodeRequest } from '../contracts/encode-request.ts';
 import type { Caller } from './caller.ts';
 import type { ClusterCalls } from './cluster-calls.ts';
 import { readMessages } from './message-stream.ts';
@@ -73,8 +74,8 @@ async function watchNode({ calls, caller, node, topic, take }: NodeWatch, signal
   let since: string | undefined;
   while (!signal.aborted) {
     try {
-      const query = new URLSearchParams({ topic, ...(since === undefined ? {} : { since }) });
-      const body = await calls.openAt(caller, node, `/v1/stream?${query.toString()}`, signal);
+      const { path } = encodeRequest('stream', { topic, since });
+      const body = await calls.openAt(caller, node, path, signal);
       if (since === undefined) take(node, null);
       for await (const events of readMessages(calls, body)) {
         since = events.at(-1)?.token ?? since;

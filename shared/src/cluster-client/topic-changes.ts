@@ -1,6 +1,7 @@
 import type { Readable } from 'node:stream';
 import { covers, decodeToken, type Vector } from '../contracts/consistency-token.ts';
 import { type ChangesEvent, changesEventSchema } from '../contracts/node-api.ts';
+import { operations } from '../contracts/operations.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
 import type { Stoppable } from '../lifecycle.ts';
 import type { Caller } from './caller.ts';
@@ -114,7 +115,7 @@ export class TopicChanges implements Stoppable {
       }, this.#unusedMs);
       const either = AbortSignal.any([signal, unused.signal]);
       try {
-        const body = await openSomewhere(this.#calls, this.#caller, '/v1/changes', either);
+        const body = await openSomewhere(this.#calls, this.#caller, operations.changes.path, either);
         await this.#read(body);
       } catch (error) {
         if (!(error instanceof GrapevineError) && !either.aborted) throw error;

@@ -44,10 +44,11 @@ test('calls to a vanished host are retried at other nodes, and later calls go th
     if (node === away.host.url && outcome === 'failed') hasNoticed = true;
   });
   stack.defer(() => client.stop());
-  while (away.node.asked.length === 0) await client.topic(ada, 't');
+  while (away.node.asked.length === 0) await client.find(ada, 'readTopic', { topic: 't' });
   await away.host.vanish();
   // Calls prefer the faster node, so several rounds may pass before one goes to the vanished node.
-  while (!hasNoticed) await Promise.all(Array.from({ length: 10 }, () => client.topic(ada, 't')));
+  while (!hasNoticed)
+    await Promise.all(Array.from({ length: 10 }, () => client.find(ada, 'readTopic', { topic: 't' })));
   // Without idempotency keys, a publish that was sent to the vanished node would fail.
   for (let count = 0; count < 20; count++) await client.publish(ada, { messages: [{ topic: 't', body: 'x' }] });
   assert.equal(under.cluster.nodes[0]?.replica.count(), 20);
@@ -59,7 +60,7 @@ test('calls fail while the only node has vanished, and work when it is back', { 
   const client = clientFor([away.host.url], never);
   stack.defer(() => client.stop());
   const codeOf = async (): Promise<string> => {
-    const found = await client.topic(ada, 't').catch((error: unknown) => error);
+    const found = await client.find(ada, 'readTopic', { topic: 't' }).catch((error: unknown) => error);
     return found instanceof GrapevineError ? found.code : 'answered';
   };
   assert.equal(await codeOf(), 'answered');

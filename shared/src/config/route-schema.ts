@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { operations } from '../contracts/operations.ts';
 import { scopes } from '../identity/scopes.ts';
 
 /** Each request is compared with the routes in order, so their number is limited. */
@@ -202,7 +203,8 @@ const startPage: Pick<RouteInput, 'redirect' | 'scopes' | 'methods'> = {
   scopes: 'public',
   methods: [...pages],
 };
-const readersAndWriters: (typeof scopes)[number][] = ['messages:read', 'messages:write'];
+const readersAndWriters = [operations.readPage.scope, operations.publish.scope];
+const schemaUsers = [...operations.readSchema.scope];
 /** Each field of the GraphQL schema also requires its own scope. */
 const webApi: RouteInput = {
   name: 'web',
@@ -218,7 +220,7 @@ const mobileApi: RouteInput = {
   name: 'mobile',
   path: '/mobile/v1/**',
   cache: true,
-  scopes: { read: 'messages:read', write: 'messages:write', DELETE: 'messages:erase' },
+  scopes: { read: operations.readPage.scope, write: operations.publish.scope, DELETE: operations.erase.scope },
 };
 /** Calls of services. Their protocols send reads as POST too, so the path decides which scope a call needs. */
 const calls = (name: string, path: string, needed: RouteInput['scopes']): RouteInput => ({
@@ -237,7 +239,7 @@ const schemasApi: RouteInput = {
   ...mobileCalls,
   name: 'mobile-schemas',
   path: '/mobile/v1/schemas',
-  scopes: { read: readersAndWriters, write: 'cluster:admin', POST: readersAndWriters },
+  scopes: { read: schemaUsers, write: operations.setSchema.scope, POST: schemaUsers },
 };
 
 /** Nodes check the permissions for the group and its topics. */
@@ -245,7 +247,7 @@ const queuesApi: RouteInput = {
   ...mobileCalls,
   name: 'mobile-queues',
   path: '/mobile/v1/queues',
-  scopes: only('queues:work'),
+  scopes: only(operations.lease.scope),
 };
 
 /**
@@ -284,7 +286,7 @@ const defaultRoutes: RouteInput[] = [
     name: 'mobile-cluster',
     path: '/mobile/v1/cluster/**',
     cache: false,
-    scopes: { read: 'cluster:read', write: 'cluster:admin' },
+    scopes: { read: operations.heads.scope, write: operations.repair.scope },
   },
   ...['openapi.json', 'docs'].map(
     (page): RouteInput => ({
@@ -304,12 +306,12 @@ const defaultRoutes: RouteInput[] = [
   queuesApi,
   { ...queuesApi, name: 'mobile-queue', path: '/mobile/v1/queues/{group}/**' },
   mobileApi,
-  calls('service-publish', '/grapevine.v1.Messages/Publish', only('messages:write')),
-  calls('service-publish-stream', '/grapevine.v1.Messages/PublishStream', only('messages:write')),
-  calls('service-messages', '/grapevine.v1.Messages/**', only('messages:read')),
-  { ...calls('service-lease', '/grapevine.v1.Queues/Lease', only('queues:work')), longPoll: true },
-  calls('service-queues', '/grapevine.v1.Queues/**', only('queues:work')),
-  calls('service-cluster', '/grapevine.v1.Cluster/**', only('cluster:read')),
+  calls('service-publish', '/grapevine.v1.Messages/Publish', only(operations.publish.scope)),
+  calls('service-publish-stream', '/grapevine.v1.Messages/PublishStream', only(operations.publish.scope)),
+  calls('service-messages', '/grapevine.v1.Messages/**', only(operations.readPage.scope)),
+  { ...calls('service-lease', '/grapevine.v1.Queues/Lease', only(operations.lease.scope)), longPoll: true },
+  calls('service-queues', '/grapevine.v1.Queues/**', only(operations.lease.scope)),
+  calls('service-cluster', '/grapevine.v1.Cluster/**', only(operations.heads.scope)),
   calls('service-health', '/grpc.health.v1.Health/**', 'public'),
   calls('service-reflection', '/grpc.reflection.v1.ServerReflection/**', 'public'),
   calls('service-reflection-alpha', '/grpc.reflection.v1alpha.ServerReflection/**', 'public'),

@@ -1,4 +1,4 @@
-/** `POST /v1/forget`: makes a node forget a member that is gone for good. */
+/** The schemas of the operation `forget`. */
 import { z } from 'zod';
 import { memberStateSchema, originSchema } from './node-api.ts';
 import { nodeNameSchema } from './repair.ts';
@@ -9,7 +9,6 @@ export const forgetRequestSchema = z.strictObject({
   /** Reports what the node knows of the member, without forgetting it. */
   dryRun: z.boolean().default(false),
 });
-export type ForgetRequest = z.infer<typeof forgetRequestSchema>;
 
 const sizeSchema = z.int().min(0);
 

@@ -30,10 +30,6 @@ export const jsonSchemaSchema = z
   );
 export type JsonSchema = z.output<typeof jsonSchemaSchema>;
 
-/**
- * `POST /v1/schemas`: sets the schema for the topics that `pattern` selects. Without `schema`, removes it. Throws `SCHEMA_INVALID`, or
- * `SCHEMA_INCOMPATIBLE` unless `force` is set. Setting the current schema again changes nothing.
- */
 export const setSchemaRequestSchema = z.strictObject({
   pattern: topicPatternSchema,
   schema: jsonSchemaSchema.optional(),
@@ -42,7 +38,6 @@ export const setSchemaRequestSchema = z.strictObject({
   timeoutMs: publishRequestSchema.shape.timeoutMs,
 });
 export type SetSchemaRequest = z.output<typeof setSchemaRequestSchema>;
-export type SetSchemaRequestInput = z.input<typeof setSchemaRequestSchema>;
 
 /** `token` covers the change: messages that a node accepts after it has everything that the token covers match the schema. */
 export const setSchemaResponseSchema = z.object({
@@ -64,15 +59,11 @@ export const schemaInfoSchema = z.object({
 });
 export type SchemaInfo = z.output<typeof schemaInfoSchema>;
 
-/** `GET /v1/schemas`: the current schemas that cover a topic which the caller may read or write, in byte order of their patterns. */
 export const schemasResponseSchema = z.object({ items: z.array(schemaInfoSchema) });
-export type SchemasResponse = z.output<typeof schemasResponseSchema>;
 
-/** `GET /v1/schemas/:pattern`: the schema for a pattern, or the one that applies to a topic. */
 export const schemaResponseSchema = schemaInfoSchema.extend({
   schema: z.custom<JsonSchema>((value) => value !== undefined),
 });
 export type SchemaResponse = z.output<typeof schemaResponseSchema>;
 
-/** `POST /v1/schemas/:pattern/check`: whether a message body matches that schema. Throws `SCHEMA_MISMATCH` if not. */
 export const checkBodyRequestSchema = z.strictObject({ body: z.string() });

@@ -22,18 +22,12 @@ export {
   publishResponseSchema,
 } from './publish.ts';
 
-/**
- * `POST /v1/erasures`: erases the bodies of these messages on all nodes; all or none. Throws `NOT_FOUND` with the index of the first message
- * that this node does not have. The response is like that of a publish.
- */
 export const eraseRequestSchema = z.strictObject({
   ids: boundedList(hashSchema, 1, limits.idsPerRead),
   acks: publishRequestSchema.shape.acks,
   timeoutMs: publishRequestSchema.shape.timeoutMs,
 });
-export type EraseRequestInput = z.input<typeof eraseRequestSchema>;
 export const eraseResponseSchema = z.object({ heldBy: z.int().min(1), token: tokenSchema });
-export type EraseResponse = z.infer<typeof eraseResponseSchema>;
 
 export const topicSchema = z.object({
   name: z.string(),
@@ -45,7 +39,6 @@ export const topicSchema = z.object({
 });
 export type Topic = z.infer<typeof topicSchema>;
 
-/** `GET /v1/topics?limit=&after=<name>`: topics in name order (byte-wise). */
 export const topicsResponseSchema = z.object({
   items: z.array(topicSchema),
   next: z.string().nullable(),
@@ -54,14 +47,7 @@ export const topicsResponseSchema = z.object({
 });
 export type TopicsResponse = z.infer<typeof topicsResponseSchema>;
 
-/**
- * `GET /v1/topics/:topic/messages?limit=&after=&before=&direction=forward|backward&consistency=<token>`: messages in topic order
- * `(hlc, origin, seq)`, for both directions. `&author=&key=&fromMs=&untilMs=` filter them: by the time of their clock values, from
- * `fromMs` (inclusive) to `untilMs` (exclusive).
- *
- * `GET /v1/topics/:topic/state` takes the same parameters and returns only the newest message of each key, without keys that ended. It is
- * a resource of its own, because nodes of release 0.1.0 reject unknown parameters as the client's mistake.
- */
+/** A page in topic order: by `(hlc, origin, seq)`. */
 export const messagesResponseSchema = z.object({
   topic: topicSchema,
   items: z.array(messageSchema),
@@ -85,15 +71,11 @@ export const messagesResponseSchema = z.object({
 });
 export type MessagesResponse = z.infer<typeof messagesResponseSchema>;
 
-/**
- * `GET /v1/messages?ids=a,b,c`: one item per id, in the order of the request; null if the node does not have the message. `erased`
- * lists the messages of which only the hash is left.
- */
+/** One item per id, in the order of the request; null if the node does not have the message. `erased`: only their hashes are left. */
 export const messagesByIdResponseSchema = z.object({
   items: z.array(messageSchema.nullable()),
   erased: z.array(hashSchema),
 });
-export type MessagesByIdResponse = z.infer<typeof messagesByIdResponseSchema>;
 
 export const signedHeadSchema = z.object({
   origin: originSchema,
@@ -105,11 +87,9 @@ export const signedHeadSchema = z.object({
 });
 export type SignedHeadJson = z.infer<typeof signedHeadSchema>;
 
-/** `GET /v1/heads`: the heads of all logs, which are enough to compare two nodes. */
 export const headsResponseSchema = z.object({ node: z.string(), root: hashSchema, heads: z.array(signedHeadSchema) });
 export type HeadsResponse = z.infer<typeof headsResponseSchema>;
 
-/** `GET /v1/root` */
 export const rootResponseSchema = z.object({
   node: z.string(),
   origin: originSchema,
@@ -123,19 +103,13 @@ export type RootResponse = z.infer<typeof rootResponseSchema>;
 /** Concatenated hashes in base64url, which is shorter than hex: locating a fork among a million entries takes 4 KB. */
 const hashesSchema = z.base64url().max(16_384);
 
-/**
- * `GET /v1/origins/:id/root?size=&peaks=true`: 404 if this node has fewer entries than `size`. With `peaks`, the response includes the
- * roots of the complete subtrees from which the root is computed, largest first.
- */
 export const originRootResponseSchema = z.object({
   origin: originSchema,
   size: sizeSchema,
   root: hashSchema,
   peaks: hashesSchema.optional(),
 });
-export type OriginRootResponse = z.infer<typeof originRootResponseSchema>;
 
-/** `GET /v1/origins/:id/consistency?from=&to=`: an RFC 6962 section 2.1.2 proof. */
 export const consistencyResponseSchema = z.object({
   origin: originSchema,
   from: sizeSchema,
@@ -144,10 +118,6 @@ export const consistencyResponseSchema = z.object({
 });
 export type ConsistencyResponse = z.infer<typeof consistencyResponseSchema>;
 
-/**
- * `GET /v1/origins/:id/subtree?level=&index=`: the hash of the complete subtree over leaves [index·2^level, (index+1)·2^level).
- * With `depth=`, returns the 2^depth hashes that are `depth` levels below it instead, from left to right.
- */
 export const subtreeResponseSchema = z.object({
   origin: originSchema,
   level: z.int().min(0).max(48),
@@ -155,8 +125,6 @@ export const subtreeResponseSchema = z.object({
   hash: hashSchema,
 });
 export const belowResponseSchema = z.object({ below: hashesSchema });
-export type BelowResponse = z.infer<typeof belowResponseSchema>;
-export type SubtreeResponse = z.infer<typeof subtreeResponseSchema>;
 
 /** Result of comparing one origin's log on two nodes, at the smaller of the two sizes. */
 export const originStateSchema = z.enum(['equal', 'behind', 'ahead', 'forked']);
@@ -172,10 +140,7 @@ export const originComparisonSchema = z.object({
 });
 export type OriginComparison = z.infer<typeof originComparisonSchema>;
 
-/**
- * `GET /v1/compare?peer=<node name>`. `verdict` is the worst of the origins; a node both behind and ahead is `diverged`, which is lag, not
- * damage.
- */
+/** `verdict` is the worst of the origins; a node both behind and ahead is `diverged`, which is lag, not damage. */
 export const comparisonSchema = z.object({
   a: z.string(),
   b: z.string(),
@@ -218,9 +183,7 @@ export const forkSchema = z.object({
 export type ForkSide = z.infer<typeof forkSideSchema>;
 export type Fork = z.infer<typeof forkSchema>;
 
-/** `GET /v1/forks`: all forks that this node has recorded, open ones first. */
 export const forksResponseSchema = z.object({ forks: z.array(forkSchema) });
-export type ForksResponse = z.infer<typeof forksResponseSchema>;
 
 export const memberStateSchema = z.enum(['alive', 'suspect', 'dead', 'left']);
 export type MemberState = z.infer<typeof memberStateSchema>;
@@ -261,7 +224,7 @@ const memberSchema = z.object({
   catchUp: catchUpSchema.nullable().optional(),
   /** Start time in milliseconds since 1970, by the node's current clock. */
   startedMs: z.int().optional(),
-  /** The code that the node runs. Nodes of release 0.1.0 do not report it. */
+  /** The code that the node runs. */
   version: z.string().optional(),
   commit: z.string().optional(),
   /** Damaged segments in quarantine that are not repaired yet. */
@@ -275,7 +238,6 @@ const memberSchema = z.object({
 });
 export type Member = z.infer<typeof memberSchema>;
 
-/** `GET /v1/members`: the members of the cluster; the responding node comes first. */
 export const membersResponseSchema = z.object({
   self: z.string(),
   members: z.array(memberSchema),
@@ -292,10 +254,7 @@ export type MembersResponse = z.infer<typeof membersResponseSchema>;
 export const erasedMessageSchema = z.object({ id: hashSchema, topic: z.string() });
 export type ErasedMessage = z.infer<typeof erasedMessageSchema>;
 
-/**
- * `GET /v1/sync?since=&topics=a,b&limit=&erasures=true`: entries that `since` does not cover, in order for each origin. `erased` is present
- * if the request has `erasures=true`, which nodes of release 0.1.0 reject.
- */
+/** `erased` is present if the request has `erasures`. */
 export const syncResponseSchema = z.object({
   items: z.array(messageSchema),
   erased: z.array(erasedMessageSchema).optional(),
@@ -305,7 +264,7 @@ export const syncResponseSchema = z.object({
 export type SyncResponse = z.infer<typeof syncResponseSchema>;
 
 /**
- * `GET /v1/changes` returns `text/event-stream`. The first event `changes` is sent immediately and has no topics; each further one lists
+ * The operation `changes` returns `text/event-stream`. The first event `changes` is sent immediately and has no topics; each further one lists
  * the topics that changed since the previous event. `token` covers everything that the node has; a topic without messages has count 0.
  * The stream cannot be resumed: a new connection starts at the current state.
  */
@@ -316,7 +275,7 @@ export const changesEventSchema = z.object({
 export type ChangesEvent = z.infer<typeof changesEventSchema>;
 
 /**
- * `GET /v1/stream?topic=&since=` returns `text/event-stream`: one event `message` per entry, with a `Message` as `data` and a token as
+ * The operation `stream` returns `text/event-stream`: one event `message` per entry, with a `Message` as `data` and a token as
  * `id`. A comment line every 10 s keeps idle connections open. Without `since`, the stream starts with new messages. If a client reads too
  * slowly, its stream ends with the event `cut` and the data `{"reason":"slow-reader"}`. It can resume with its last token.
  */

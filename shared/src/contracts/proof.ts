@@ -6,7 +6,7 @@ import { hashSchema, originSchema, signedHeadSchema } from './node-api.ts';
 /** A tree of 2^48 leaves has 48 levels. A consistency proof has one more hash, for the subtree at which it starts. */
 const pathSchema = z.array(hashSchema).max(49);
 
-/** `GET /v1/messages/:id/proof`: proves that a message is in its origin's signed log, without trust in the node. */
+/** Proves that a message is in its origin's signed log, without trust in the node. */
 export const messageProofSchema = z.object({
   id: hashSchema,
   origin: originSchema,

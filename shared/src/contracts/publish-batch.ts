@@ -1,10 +1,7 @@
 import { z } from 'zod';
 import { limits } from './limits.ts';
 
-/**
- * `POST /v1/publishes`: publishes of several callers. Each is accepted or rejected by itself, as if it had been sent to `/v1/messages`.
- * The response is sent once all of them have theirs.
- */
+/** The response to a batch is sent once all of its publishes have theirs. */
 export const publishBatchSchema = z.strictObject({
   publishes: z
     .array(

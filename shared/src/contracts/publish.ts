@@ -37,7 +37,7 @@ const publishResultSchema = z.object({
   duplicate: z.boolean(),
   heldBy: z.int().min(1),
   /** Whether this message may still be replaced on all nodes by another one with the same idempotency key. False without a key. */
-  idMayChange: z.boolean().optional(),
+  idMayChange: z.boolean(),
 });
 export type PublishResult = z.infer<typeof publishResultSchema>;
 

@@ -39,11 +39,9 @@ export type LeaseRequestInput = z.input<typeof leaseRequestSchema>;
 export const leaseCallHeader = 'x-grapevine-lease-call';
 export const leaseCallSchema = z.string().regex(/^[0-9a-f]{16}$/, expected('16 hexadecimal digits'));
 
-/** `POST /v1/queues/GROUP/abandon`: the responses to these requests have reached no worker. Their jobs return at once, and use no attempt. */
 export const abandonRequestSchema = z.strictObject({ calls: boundedList(leaseCallSchema, 1, limits.inFlight) });
 
 export const jobSchema = z.object({
-  /** The first check is faster, and the schema names what is wrong. */
   message: messageSchema,
   receipt: receiptSchema,
   /** Increases with every delivery of the group. A resource that remembers the highest one can refuse earlier workers. */
@@ -86,17 +84,11 @@ export type SettleRequestInput = z.input<typeof settleRequestSchema>;
 export const settleResponseSchema = z.object({ results: z.array(z.enum(['settled', 'late'])) });
 export type SettleResponse = z.infer<typeof settleResponseSchema>;
 
-/**
- * `POST /v1/queues/GROUP/work`: settles jobs, and then leases the next ones. A busy worker needs only this request. The wait for the first job
- * also delays the results.
- */
 export const workRequestSchema = leaseRequestSchema.extend(settleRequestSchema.shape);
-export type WorkRequestInput = z.input<typeof workRequestSchema>;
 export const workResponseSchema = leaseResponseSchema.extend(settleResponseSchema.shape);
 export type WorkResponse = z.infer<typeof workResponseSchema>;
 
 export const extendRequestSchema = z.strictObject({ receipts: boundedList(receiptSchema, 1, limits.leasedJobs) });
-export type ExtendRequestInput = z.input<typeof extendRequestSchema>;
 /** For each receipt the remaining time; 0 if the worker no longer has the job. */
 export const extendResponseSchema = z.object({ leaseMs: z.array(z.number()) });
 export type ExtendResponse = z.infer<typeof extendResponseSchema>;
@@ -164,24 +156,39 @@ export const groupSummarySchema = z.object({
 });
 export type GroupSummary = z.infer<typeof groupSummarySchema>;
 
-/** `GET /v1/queues`: the groups that the caller may use, by name. Every node knows them. */
-export const groupListSchema = z.object({
-  groups: z.array(groupSummarySchema),
-  /** Pass it as `after` to get the next page; null at the end. */
-  next: z.string().nullable(),
-});
-export type GroupList = z.infer<typeof groupListSchema>;
+/** Nodes say `isOrdered` and `isPaused`. BFFs get the names of the public APIs. */
+function withPublicNames<Summary extends GroupSummary>({ isOrdered, isPaused, ...others }: Summary) {
+  return { ...others, ordered: isOrdered, paused: isPaused };
+}
+export type Group = ReturnType<typeof withPublicNames<GroupSummary>>;
 
-/** `GET /v1/queues/GROUP`, at the owner. */
-export const groupReportSchema = groupSummarySchema.extend({
-  owner: z.string(),
-  inFlight: count,
-  /** Unsettled messages, in topic order. */
-  unsettled: z.array(waitingMessageSchema),
+/** Returns settings with the names that `defineGroup` takes. */
+export function withNodeNames<Settings extends Partial<Record<'ordered' | 'paused', boolean | undefined>>>({
+  ordered,
+  paused,
+  ...others
+}: Settings) {
+  return { ...others, isOrdered: ordered, isPaused: paused };
+}
+
+export const groupListSchema = z.object({
+  groups: z.array(groupSummarySchema.transform(withPublicNames)),
   /** Pass it as `after` to get the next page; null at the end. */
   next: z.string().nullable(),
 });
-export type GroupReport = z.infer<typeof groupReportSchema>;
+export type GroupList = z.input<typeof groupListSchema>;
+
+export const groupReportSchema = groupSummarySchema
+  .extend({
+    owner: z.string(),
+    inFlight: count,
+    /** Unsettled messages, in topic order. */
+    unsettled: z.array(waitingMessageSchema),
+    /** Pass it as `after` to get the next page; null at the end. */
+    next: z.string().nullable(),
+  })
+  .transform(withPublicNames);
+export type GroupReport = z.input<typeof groupReportSchema>;
 
 /** Which part of a list to return. */
 export interface ListPart {

@@ -1,4 +1,4 @@
-/** `POST /v1/repair`: makes a node check its stored data immediately and repair damage. */
+/** The schemas of the operation `repair`. */
 import { z } from 'zod';
 import { expected } from './expected.ts';
 import { hashSchema, originSchema } from './node-api.ts';

@@ -1,11 +1,7 @@
 import { z } from 'zod';
 import { limits } from './limits.ts';
 
-/**
- * `POST /v1/works`: what several workers would send to `/v1/queues/GROUP/work`, each for one further job and without waiting for it. Each
- * request gets its own response, in the form of `publishBatchResponseSchema`, once all of them have theirs. Nodes of earlier releases
- * respond with `NOT_FOUND`.
- */
+/** The response has the form of `publishBatchResponseSchema`, and is sent once all requests have theirs. */
 export const workBatchSchema = z.strictObject({
   works: z
     .array(

@@ -77,7 +77,7 @@ export async function runQueueChaos({ seed, jobs, seconds, print }: QueueChaosOp
   resources.defer(() => client.stop());
   // No job may become a dead letter, however often its workers are killed.
   const define = (): Promise<boolean> =>
-    client.queues.define(operator, group, { maxAttempts: 1_000 }).then(
+    client.call(operator, 'defineGroup', { group, maxAttempts: 1_000 }).then(
       () => true,
       () => false,
     );
@@ -110,7 +110,7 @@ export async function runQueueChaos({ seed, jobs, seconds, print }: QueueChaosOp
   };
   await breakThings({ family, nodes, network, random, note, isOver, killWorkers: kill, progress });
   const published = await publishing;
-  const depth = async (): Promise<number> => (await client.queues.inspect(operator, group, { limit: 1 })).depth;
+  const depth = async (): Promise<number> => (await client.call(operator, 'inspectGroup', { group, limit: 1 })).depth;
   note(`no more faults, ${history.settled} jobs are settled`);
   await until('all jobs are done', async () => (await depth().catch(() => 1)) === 0, finishMs);
   // The last reports may still be in the pipes.

@@ -13,7 +13,7 @@ import { systemRandom } from '@grapevine/shared/random.ts';
 import { readIdentityKey } from '../../../fixtures/key-files.ts';
 
 const [keyFile = '', group = '', workers = '', ...seeds] = process.argv.slice(2);
-const { queues } = new ClusterClient({
+const cluster = new ClusterClient({
   name: 'workers',
   seeds,
   signer: new IdentitySigner(readIdentityKey(keyFile, 'node-identity'), 'node', systemClock),
@@ -32,7 +32,7 @@ function report(what: string, receipts: readonly string[]): void {
 async function work(): Promise<never> {
   for (;;) {
     try {
-      const { jobs } = await queues.lease(caller, group, { count: 20, waitMs: 5_000 });
+      const { jobs } = await cluster.call(caller, 'lease', { group, count: 20, waitMs: 5_000 });
       report(
         'run',
         jobs.map(({ receipt }) => receipt),
@@ -52,7 +52,7 @@ async function settle(jobs: readonly Job[]): Promise<void> {
       ? ({ outcome: 'retry', receipt, reason: 'by chance', delayMs: 100 } as const)
       : ({ outcome: 'done', receipt } as const),
   );
-  const { results } = await queues.settle(caller, group, { settlements });
+  const { results } = await cluster.call(caller, 'settle', { group, settlements });
   const isDone = (i: number): boolean => results[i] === 'settled' && settlements[i]?.outcome === 'done';
   report(
     'settled',

@@ -1,0 +1,110 @@
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { parse as parseQuery } from 'node:querystring';
+import type { Command, DecodedRequest, Operation, SentResponse } from '@grapevine/shared/contracts/operation.ts';
+import { type OperationName, type Operations, operations, scopesOf } from '@grapevine/shared/contracts/operations.ts';
+import { parseInput } from '@grapevine/shared/http/parse.ts';
+import { readJson } from '@grapevine/shared/http/read-json.ts';
+import { type Identity, type IdentityVerifier, requireScope } from '@grapevine/shared/identity/identity.ts';
+import type { Request, RequestHandler, Router } from 'express';
+import { z } from 'zod';
+import type { NodeService } from '../node-service.ts';
+import { verifyCaller } from './authorize.ts';
+import { BodyBudget } from './body-budget.ts';
+import { awaitConsistency, type Consistency } from './consistency.ts';
+import { resource, sendJson } from './routing.ts';
+
+/** A request in progress. A handler may set the status and headers of `response`. */
+export interface Exchange {
+  readonly identity: Identity;
+  readonly request: IncomingMessage;
+  readonly response: ServerResponse;
+}
+
+/** The result of a handler that has sent its response itself, such as a stream or 304. */
+export const responded = { hasResponded: true };
+
+type Result<Name extends OperationName> = SentResponse<Operations[Name]> | typeof responded;
+
+/** Serves an operation for a caller that has its scope, and returns the body of the response. */
+export type Handler<Name extends OperationName> = (
+  request: DecodedRequest<Operations[Name]>,
+  exchange: Exchange,
+) => Result<Name> | Promise<Result<Name>>;
+
+export type Handlers<Names extends OperationName> = { readonly [Name in Names]: Handler<Name> };
+
+type AnyHandler = (request: object, exchange: Exchange) => unknown;
+
+export interface DispatcherOptions {
+  readonly service: NodeService;
+  /** Verifies identities of callers, for the audience `node`. */
+  readonly verifier: IdentityVerifier;
+  /** Largest message body in bytes. */
+  readonly maxBodyBytes: number;
+}
+
+const noQuery = z.strictObject({});
+
+/** Adds a route for each operation that has a handler. It checks the caller, decodes the request, calls the handler and sends its result. */
+export function routeOperations(
+  router: Router,
+  handlers: Partial<Handlers<OperationName>>,
+  { service, verifier, maxBodyBytes }: DispatcherOptions,
+): void {
+  const budget = new BodyBudget();
+  const readBody = ({ maxBytes }: Command, request: IncomingMessage, response: ServerResponse): Promise<unknown> => {
+    if (maxBytes !== 'ofMessages') return readJson(request, maxBytes);
+    const largest = maxRequestBytes(maxBodyBytes);
+    budget.admit(Math.min(Number(request.headers['content-length'] ?? largest), largest), response);
+    return readJson(request, largest);
+  };
+  const serve = (name: OperationName, handle: AnyHandler): RequestHandler => {
+    const operation: Operation = operations[name];
+    const scopes = scopesOf(name);
+    return async (request, response) => {
+      const identity = verifyCaller(verifier, request);
+      if (scopes.length > 0) requireScope(identity, ...scopes);
+      const decoded = decodeUrl(operation, request);
+      if (operation.method === 'POST') {
+        Object.assign(decoded, decodeBody(operation, await readBody(operation, request, response)));
+      }
+      if (hasConsistency(decoded)) await awaitConsistency(service, decoded);
+      const result = await handle(decoded, { identity, request, response });
+      if (result !== responded) sendJson(response, response.statusCode, result ?? {});
+    };
+  };
+  const resources = new Map<string, { [Method in Operation['method']]?: RequestHandler }>();
+  for (const name of Object.keys(operations) as OperationName[]) {
+    const { path, method } = operations[name];
+    // The schemas of the same operation produce what its handler takes.
+    const handle = handlers[name] as AnyHandler | undefined;
+    if (handle !== undefined) resources.getOrInsert(path, {})[method] = serve(name, handle);
+  }
+  for (const [path, methods] of resources) resource(router, path, methods);
+}
+
+/** Decodes the JSON body of a request, or of one item of a batch. */
+export function decodeBody<Of extends Command>({ body, invalidBody }: Of, json: unknown): z.output<Of['body']> {
+  return parseInput<Of['body']>(body, json, 'request', invalidBody);
+}
+
+function decodeUrl({ params, query }: Operation, request: Request): Record<string, unknown> {
+  const values: Record<string, unknown> = {};
+  for (const name in params) values[name] = params[name]?.(String(request.params[name]));
+  const start = request.url.indexOf('?');
+  if (start === -1 && query === undefined) return values;
+  const texts = start === -1 ? {} : parseQuery(request.url.slice(start + 1));
+  return Object.assign(values, parseInput(query ?? noQuery, texts, 'query'));
+}
+
+function hasConsistency(request: Partial<Consistency>): request is Consistency {
+  return request.consistency !== undefined;
+}
+
+/**
+ * Returns the maximum size of a request with messages, in bytes. It has room for one message of maximum size with all bytes escaped (6 bytes
+ * each in JSON) and all its headers, and for full batches of ordinary messages. Beyond 32 MiB, parsing would block the node for too long.
+ */
+function maxRequestBytes(maxBodyBytes: number): number {
+  return Math.min(32 * 1024 * 1024, 1024 * 1024 + 16 * maxBodyBytes);
+}

@@ -1,0 +1,72 @@
+/** What an entry of the table in `operations.ts` says, and the types that follow from it. */
+import type { z } from 'zod';
+import type { ErrorCode } from '../errors/catalogue.ts';
+import type { Scope } from '../identity/scopes.ts';
+
+/**
+ * Which node gets a call. If that node fails, the call continues at another one as far as `repeatable` allows.
+ * - `any`: the less loaded of two live nodes.
+ * - `named`: only the one that the caller names.
+ * - `lastWriter`: the one that has just accepted a write of this process to the topic, so that clients see what they wrote.
+ * - `withData`: further nodes after `NOT_FOUND`, because the first one may not have received the data yet.
+ * - `withQueues`: one that has work queues.
+ * - `owner`: the owner of the group.
+ */
+type NodeChoice = 'any' | 'named' | 'lastWriter' | 'withData' | 'withQueues' | 'owner';
+
+interface Resource {
+  /** A pattern of Express. It is also the label `route` of metrics. */
+  readonly path: string;
+  /** The caller needs this scope, or one of these, for at least one topic or group. Handlers check the topics and groups. */
+  readonly scope: Scope | readonly Scope[] | 'perItem';
+  /** For each parameter of the path, a function that returns its value or throws a `GrapevineError`. */
+  readonly params?: Readonly<Record<string, (segment: string) => string>>;
+  readonly query?: z.ZodObject;
+  /** The JSON of a successful response. Streams have none. */
+  readonly response?: z.ZodType;
+  readonly node: NodeChoice;
+}
+
+/** Reads can always be repeated. */
+interface Read extends Resource {
+  readonly method: 'GET';
+}
+
+export interface Command extends Resource {
+  readonly method: 'POST';
+  readonly body: z.ZodType;
+  /** The code for an invalid body, if it is not always `INVALID_ARGUMENT`. */
+  readonly invalidBody?: (issues: readonly z.core.$ZodIssue[]) => ErrorCode;
+  /** Largest body. `ofMessages`: it follows from the largest message that the node accepts. */
+  readonly maxBytes: number | 'ofMessages';
+  /**
+   * Whether a call may be sent once more if its outcome is unknown.
+   * - `withKeys`: if every message has an idempotency key.
+   * - `afterFailure`: but not while the first attempt may still take effect at a node that has only paused.
+   */
+  readonly repeatable: boolean | 'withKeys' | 'afterFailure';
+  /** The node may delay its response: for the `acks` within `timeoutMs`, for jobs within `waitMs`, or for this many milliseconds. */
+  readonly waits?: 'forAcks' | 'forJobs' | number;
+}
+
+export type Operation = Read | Command;
+
+type Params<Of> = Of extends { readonly params: infer Decoders }
+  ? { readonly [Name in keyof Decoders]: string }
+  : unknown;
+type Input<Of, Part extends string> =
+  Of extends Record<Part, infer Schema extends z.ZodType> ? z.input<Schema> : unknown;
+type Output<Of, Part extends string> =
+  Of extends Record<Part, infer Schema extends z.ZodType> ? z.output<Schema> : unknown;
+
+/** Callers give the values of a query instead of their texts, and may leave out those with a default. */
+type QueryValues<Texts, Values> = {
+  readonly [Name in keyof Texts]: Readonly<Values[Name & keyof Values]> | (Texts[Name] & undefined);
+};
+
+/** A request as a caller gives it: the parameters of path and query, and the members of the body. */
+export type SentRequest<Of> = Params<Of> & QueryValues<Input<Of, 'query'>, Output<Of, 'query'>> & Input<Of, 'body'>;
+/** The same as a handler gets it, with defaults. */
+export type DecodedRequest<Of> = Params<Of> & Output<Of, 'query'> & Output<Of, 'body'>;
+export type SentResponse<Of> = Of extends { readonly response: z.ZodType } ? Input<Of, 'response'> : never;
+export type DecodedResponse<Of> = Output<Of, 'response'>;

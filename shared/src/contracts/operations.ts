@@ -1,0 +1,413 @@
+/**
+ * Every operation of a node's API. The node's routes, the calls of the cluster client, and the scopes of BFFs and gateway derive from this
+ * table. Nodes reject unknown parameters and members, so a new one needs a new operation or a header while the previous release may run.
+ */
+
+import { z } from 'zod';
+import { parseInput } from '../http/parse.ts';
+import type { Scope } from '../identity/scopes.ts';
+import { maxDepth } from '../merkle/locate-difference.ts';
+import { forgetRequestSchema, forgetResponseSchema } from './forget.ts';
+import { limits } from './limits.ts';
+import * as schemas from './message-schema.ts';
+import * as api from './node-api.ts';
+import type { DecodedResponse, Operation, SentRequest } from './operation.ts';
+import { messageProofSchema } from './proof.ts';
+import { publishBatchResponseSchema, publishBatchSchema } from './publish-batch.ts';
+import {
+  consistentQuery,
+  flagParameter,
+  limitParameter,
+  listParameter,
+  sizeParameter,
+  textParameter,
+  timeParameter,
+} from './query-parameters.ts';
+import * as queues from './queue-api.ts';
+import { nodeNameSchema, repairReportSchema, repairRequestSchema, repairResponseMs } from './repair.ts';
+import { topicOfSegment } from './topic-name.ts';
+import { topicPatternSchema } from './topic-pattern.ts';
+import { wholeNumber } from './whole-number.ts';
+import { workBatchSchema } from './work-batch.ts';
+
+const kib = 1024;
+/** An empty object. A handler with this response returns nothing. */
+const nothing: z.ZodType = z.object({});
+
+const ofTopic = {
+  method: 'GET',
+  scope: 'messages:read',
+  params: { topic: topicOfSegment },
+  node: 'lastWriter',
+} as const;
+const pageQuery = consistentQuery.extend({
+  limit: limitParameter,
+  after: textParameter.optional(),
+  before: textParameter.optional(),
+  direction: z.enum(['forward', 'backward']).default('forward'),
+  author: textParameter.optional(),
+  key: textParameter.optional(),
+  /** By the time of the messages' clock values: from `fromMs` (inclusive) to `untilMs` (exclusive). */
+  fromMs: timeParameter.optional(),
+  untilMs: timeParameter.optional(),
+});
+const ofMessage = {
+  method: 'GET',
+  scope: 'messages:read',
+  params: { id: (id: string) => parseInput(api.hashSchema, id, 'id') },
+  query: consistentQuery,
+  node: 'withData',
+} as const;
+
+const messageOperations = {
+  /** Publishes of several callers, each of which is accepted or rejected like one `publish`. */
+  publishBatch: {
+    method: 'POST',
+    path: '/v1/publishes',
+    scope: 'perItem',
+    body: publishBatchSchema,
+    maxBytes: 'ofMessages',
+    response: publishBatchResponseSchema,
+    repeatable: false,
+    node: 'any',
+  },
+  publish: {
+    method: 'POST',
+    path: '/v1/messages',
+    scope: 'messages:write',
+    body: api.publishRequestSchema,
+    invalidBody: (issues) =>
+      issues.every(({ path }) => path.length === 3 && path[2] === 'topic') ? 'INVALID_TOPIC' : 'INVALID_ARGUMENT',
+    maxBytes: 'ofMessages',
+    response: api.publishResponseSchema,
+    repeatable: 'withKeys',
+    waits: 'forAcks',
+    node: 'any',
+  },
+  /** Messages in topic order, for both directions. */
+  readPage: { ...ofTopic, path: '/v1/topics/:topic/messages', query: pageQuery, response: api.messagesResponseSchema },
+  /** Like `readPage`, but only the newest message of each key, without keys that ended. */
+  readState: { ...ofTopic, path: '/v1/topics/:topic/state', query: pageQuery, response: api.messagesResponseSchema },
+  /** Throws `NOT_FOUND` if the topic has no messages. */
+  readTopic: { ...ofTopic, path: '/v1/topics/:topic', query: consistentQuery, response: api.topicSchema },
+  /** Topics in byte order of their names, after the name `after`. */
+  listTopics: {
+    method: 'GET',
+    path: '/v1/topics',
+    scope: 'messages:read',
+    query: consistentQuery.extend({ limit: limitParameter, after: textParameter.optional() }),
+    response: api.topicsResponseSchema,
+    node: 'lastWriter',
+  },
+  readMessages: {
+    method: 'GET',
+    path: '/v1/messages',
+    scope: 'messages:read',
+    query: consistentQuery.extend({
+      ids: listParameter.pipe(
+        z.array(api.hashSchema).max(limits.idsPerRead, `expected at most ${limits.idsPerRead} ids`),
+      ),
+    }),
+    response: api.messagesByIdResponseSchema,
+    node: 'withData',
+  },
+  /** Throws `ERASED` if only the hash of the message is left. */
+  readMessage: { ...ofMessage, path: '/v1/messages/:id', response: api.messageSchema },
+  /** Proves that a message is in its origin's signed log. The proof of an erased message has no entry. */
+  proveMessage: { ...ofMessage, path: '/v1/messages/:id/proof', response: messageProofSchema },
+  /** Messages that `since` does not cover, in order for each origin. Without `since`, it starts with the first ones. */
+  sync: {
+    method: 'GET',
+    path: '/v1/sync',
+    scope: 'messages:read',
+    query: consistentQuery.extend({
+      limit: limitParameter,
+      since: textParameter.optional(),
+      topics: listParameter.optional(),
+      erasures: flagParameter,
+      newestPerKey: flagParameter,
+    }),
+    response: api.syncResponseSchema,
+    node: 'any',
+  },
+  /** Events with messages as they are committed, or with erasures. Without `since`, it starts with new ones. */
+  stream: {
+    method: 'GET',
+    path: '/v1/stream',
+    scope: 'messages:read',
+    query: z.strictObject({
+      topic: textParameter.optional(),
+      since: textParameter.optional(),
+      erasures: flagParameter,
+      newestPerKey: flagParameter,
+    }),
+    node: 'any',
+  },
+  /** Events that name the topics that change, for callers that cache responses. It requires the scope for all topics. */
+  changes: { method: 'GET', path: '/v1/changes', scope: 'messages:read', node: 'any' },
+  /** Erases the bodies of messages on all nodes; all or none. Throws `NOT_FOUND` with the index of the first one that the node lacks. */
+  erase: {
+    method: 'POST',
+    path: '/v1/erasures',
+    scope: 'messages:erase',
+    body: api.eraseRequestSchema,
+    // The largest number of ids takes 7 KB.
+    maxBytes: 16 * kib,
+    response: api.eraseResponseSchema,
+    repeatable: true,
+    waits: 'forAcks',
+    node: 'withData',
+  },
+} as const satisfies Record<string, Operation>;
+
+/** Callers that may read or write a topic may use its schema. */
+const schemaUse = { scope: ['messages:read', 'messages:write'], node: 'withData' } as const;
+const ofSchema = {
+  ...schemaUse,
+  params: { pattern: (text: string) => parseInput(topicPatternSchema, text, 'pattern') },
+};
+
+const schemaOperations = {
+  /**
+   * Sets the schema for the topics that `pattern` selects; without `schema`, removes it. Throws `SCHEMA_INVALID`, `SCHEMA_INCOMPATIBLE` unless
+   * `force` is set, or `NOT_FOUND` if there is none to remove. Setting the current schema changes nothing.
+   */
+  setSchema: {
+    method: 'POST',
+    path: '/v1/schemas',
+    scope: 'cluster:admin',
+    query: consistentQuery,
+    body: schemas.setSchemaRequestSchema,
+    // A schema with all characters escaped, and the other members.
+    maxBytes: 6 * schemas.schemaLimits.length + 4 * kib,
+    response: schemas.setSchemaResponseSchema,
+    repeatable: true,
+    waits: 'forAcks',
+    node: 'withData',
+  },
+  /** The schemas that cover a topic which the caller may read or write, in byte order of their patterns. */
+  listSchemas: {
+    ...schemaUse,
+    method: 'GET',
+    path: '/v1/schemas',
+    query: consistentQuery,
+    response: schemas.schemasResponseSchema,
+  },
+  /** The schema for a pattern, or the one that applies to a topic. Throws `NOT_FOUND`. */
+  readSchema: {
+    ...ofSchema,
+    method: 'GET',
+    path: '/v1/schemas/:pattern',
+    query: consistentQuery,
+    response: schemas.schemaResponseSchema,
+  },
+  /** Checks a message body with the schema that `readSchema` returns. Throws `SCHEMA_MISMATCH` or `NOT_FOUND`. */
+  checkBody: {
+    ...ofSchema,
+    method: 'POST',
+    path: '/v1/schemas/:pattern/check',
+    body: schemas.checkBodyRequestSchema,
+    maxBytes: 'ofMessages',
+    response: schemas.schemaInfoSchema,
+    repeatable: true,
+  },
+} as const satisfies Record<string, Operation>;
+
+/** Handlers also check that the caller may read all topics of the group. */
+const ofGroup = {
+  scope: 'queues:work',
+  params: { group: (segment: string) => parseInput(queues.groupNameSchema, topicOfSegment(segment), 'group') },
+  node: 'owner',
+} as const;
+const groupCommand = {
+  ...ofGroup,
+  method: 'POST',
+  // A request about 100 jobs with the longest reasons takes 100 KB.
+  maxBytes: 128 * kib,
+  response: nothing,
+  repeatable: true,
+} as const;
+const partQuery = z.strictObject({ limit: limitParameter, after: textParameter.optional() });
+
+/** A node whose work queues are off responds to these with `NOT_FOUND`. */
+export const queueOperations = {
+  /** Requests of several workers, each of which is served like a `work` for one further job that does not wait for it. */
+  workBatch: {
+    method: 'POST',
+    path: '/v1/works',
+    scope: 'perItem',
+    body: workBatchSchema,
+    // What BFFs send at most.
+    maxBytes: 1024 * kib,
+    response: publishBatchResponseSchema,
+    repeatable: true,
+    node: 'named',
+  },
+  /** Settles jobs, and then leases the next ones. A busy worker needs only this request. The wait for the first job also delays the results. */
+  work: {
+    ...groupCommand,
+    path: '/v1/queues/:group/work',
+    body: queues.workRequestSchema,
+    response: queues.workResponseSchema,
+    waits: 'forJobs',
+  },
+  /** Returns jobs as soon as there are any, and none after `waitMs`. */
+  lease: {
+    ...groupCommand,
+    path: '/v1/queues/:group/lease',
+    body: queues.leaseRequestSchema,
+    response: queues.leaseResponseSchema,
+    waits: 'forJobs',
+  },
+  /** Reports what became of jobs. */
+  settle: {
+    ...groupCommand,
+    path: '/v1/queues/:group/settle',
+    body: queues.settleRequestSchema,
+    response: queues.settleResponseSchema,
+  },
+  extend: {
+    ...groupCommand,
+    path: '/v1/queues/:group/extend',
+    body: queues.extendRequestSchema,
+    response: queues.extendResponseSchema,
+  },
+  /** The responses to these requests have reached no worker. Their jobs return at once, and use no attempt. */
+  abandon: { ...groupCommand, path: '/v1/queues/:group/abandon', body: queues.abandonRequestSchema },
+  /** Throws `GROUP_IN_USE` if the group exists with other topics or another order. */
+  defineGroup: { ...groupCommand, path: '/v1/queues/:group', body: queues.groupSettingsSchema },
+  /** Ends a group. Until it is defined again, other operations throw `NO_GROUP`. */
+  removeGroup: { ...groupCommand, path: '/v1/queues/:group/remove', body: nothing },
+  /** Delivers messages once more. A late repetition would undo the work that follows the first replay. */
+  replayGroup: {
+    ...groupCommand,
+    path: '/v1/queues/:group/replay',
+    body: queues.replayRequestSchema,
+    repeatable: 'afterFailure',
+  },
+  /** The state of a group, and a page of its unsettled messages. */
+  inspectGroup: {
+    ...ofGroup,
+    method: 'GET',
+    path: '/v1/queues/:group',
+    query: partQuery,
+    response: queues.groupReportSchema,
+  },
+  /** The groups that the caller may use, by name. */
+  listGroups: {
+    method: 'GET',
+    path: '/v1/queues',
+    scope: 'queues:work',
+    query: partQuery,
+    response: queues.groupListSchema,
+    node: 'withQueues',
+  },
+  /** For nodes that claim groups. A vote only reports what is on the voter's disk, so it needs no more than other reads of its state. */
+  vote: {
+    method: 'POST',
+    path: '/v1/queue-votes',
+    scope: 'cluster:read',
+    body: queues.voteRequestSchema,
+    // Claims to all groups take 8 KB.
+    maxBytes: 32 * kib,
+    response: queues.voteResponseSchema,
+    repeatable: true,
+    node: 'named',
+  },
+} as const satisfies Record<string, Operation>;
+
+const ofNode = { method: 'GET', scope: 'cluster:read', node: 'named' } as const;
+/** These throw `NOT_FOUND` if the node has fewer entries of the origin than the request refers to. */
+const ofLog = { ...ofNode, params: { id: (id: string) => parseInput(api.originSchema, id, 'origin') } };
+const adminCommand = { method: 'POST', scope: 'cluster:admin', repeatable: true, node: 'named' } as const;
+
+const clusterOperations = {
+  /** The members of the cluster, as a node sees them. That node comes first. */
+  members: { ...ofNode, path: '/v1/members', response: api.membersResponseSchema, node: 'any' },
+  /** The root over all logs, and a token that covers them. */
+  root: { ...ofNode, path: '/v1/root', response: api.rootResponseSchema, node: 'any' },
+  /** The heads of all logs, which are enough to compare two nodes. */
+  heads: { ...ofNode, path: '/v1/heads', response: api.headsResponseSchema },
+  /** The root over the first `size` entries of a log. `peaks` adds the roots of its complete subtrees, largest first. */
+  originRoot: {
+    ...ofLog,
+    path: '/v1/origins/:id/root',
+    query: z.strictObject({ size: sizeParameter.optional(), peaks: flagParameter }),
+    response: api.originRootResponseSchema,
+  },
+  /** Proves that the first `from` entries of a log are a prefix of the first `to` (RFC 6962 section 2.1.2). */
+  proveConsistency: {
+    ...ofLog,
+    path: '/v1/origins/:id/consistency',
+    query: z
+      .strictObject({ from: sizeParameter, to: sizeParameter })
+      .refine(({ from, to }) => from <= to, 'expected from to be at most to'),
+    response: api.consistencyResponseSchema,
+  },
+  /**
+   * The hash of the complete subtree over leaves [index·2^level, (index+1)·2^level). With `depth`, the 2^depth hashes that are `depth` levels
+   * below it instead, from left to right.
+   */
+  subtree: {
+    ...ofLog,
+    path: '/v1/origins/:id/subtree',
+    query: z
+      .strictObject({ level: wholeNumber(0, 48), index: sizeParameter, depth: wholeNumber(1, maxDepth).optional() })
+      .refine(({ level, depth = 0 }) => depth <= level, 'expected depth to be at most level'),
+    response: api.subtreeResponseSchema.or(api.belowResponseSchema),
+  },
+  /** A stream of the signed segments that `since` does not cover, for other nodes. It also requires `messages:read` for all topics. */
+  segments: {
+    ...ofNode,
+    path: '/v1/segments',
+    query: z.strictObject({
+      since: textParameter.optional(),
+      origins: listParameter
+        .pipe(z.array(api.originSchema).max(limits.tokenOrigins, `expected at most ${limits.tokenOrigins} origins`))
+        .refine((origins) => new Set(origins).size === origins.length, 'expected each origin once')
+        .optional(),
+      limitBytes: wholeNumber(1, 2 ** 48 - 1).optional(),
+    }),
+  },
+  /** Compares the node (`a`) with the member `peer` (`b`), whose signatures it verifies. */
+  compare: {
+    ...ofNode,
+    path: '/v1/compare',
+    query: z.strictObject({ peer: nodeNameSchema }),
+    response: api.comparisonSchema,
+  },
+  /** The evidence of all forks that the node has recorded, open ones first. */
+  forks: { ...ofNode, path: '/v1/forks', response: api.forksResponseSchema },
+  /** Makes the node check its stored data immediately and repair damage. */
+  repair: {
+    ...adminCommand,
+    path: '/v1/repair',
+    body: repairRequestSchema,
+    maxBytes: 4 * kib,
+    response: repairReportSchema,
+    waits: repairResponseMs,
+  },
+  /** Makes the node forget a member that is gone for good, and tell the others. Throws `NODE_ALIVE` if the member is not gone. */
+  forget: {
+    ...adminCommand,
+    path: '/v1/forget',
+    body: forgetRequestSchema,
+    maxBytes: kib,
+    response: forgetResponseSchema,
+  },
+} as const satisfies Record<string, Operation>;
+
+/** Express tries routes in this order, so the frequent operations come first. */
+export const operations = { ...messageOperations, ...queueOperations, ...schemaOperations, ...clusterOperations };
+
+export type Operations = typeof operations;
+export type OperationName = keyof Operations;
+export type RequestOf<Name extends OperationName> = SentRequest<Operations[Name]>;
+export type ResponseOf<Name extends OperationName> = DecodedResponse<Operations[Name]>;
+
+/** Returns the scopes of which the caller of an operation needs one; none if each item of the request has its own caller. */
+export function scopesOf(name: OperationName): readonly Scope[] {
+  const { scope }: Operation = operations[name];
+  if (typeof scope !== 'string') return scope;
+  return scope === 'perItem' ? [] : [scope];
+}
