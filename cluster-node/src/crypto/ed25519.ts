@@ -2,15 +2,7 @@
  * Signatures of origins. libsodium takes half the time of node:crypto, which is more than ten times faster than the implementation for browsers.
  * Nodes make and accept the same signatures with and without libsodium.
  */
-import {
-  createPrivateKey,
-  createPublicKey,
-  generateKeyPairSync,
-  hash,
-  type KeyObject,
-  sign,
-  verify,
-} from 'node:crypto';
+import { createPrivateKey, createPublicKey, generateKeyPairSync, type KeyObject, sign, verify } from 'node:crypto';
 import { equalBytes } from '@grapevine/shared/log/bytes.ts';
 import {
   type HeadSigner,
@@ -21,6 +13,7 @@ import {
 } from '@grapevine/shared/log/head.ts';
 import { pooledBytes } from '@grapevine/shared/log/pooled-bytes.ts';
 import { LRUCache } from 'lru-cache';
+import { sha256 } from './fast-tree-hash.ts';
 import { libsodium } from './libsodium.ts';
 
 const signatureBytes = 64;
@@ -95,8 +88,4 @@ function originKeyOf({ origin, publicKey }: SignedHead): KeyObject | undefined {
   // Copied, because the head may be a view of a buffer that is used again.
   knownKeys.set(origin, { bytes: new Uint8Array(publicKey), key });
   return key;
-}
-
-function sha256(bytes: Uint8Array): Uint8Array {
-  return hash('sha256', bytes, 'buffer');
 }

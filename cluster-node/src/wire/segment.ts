@@ -16,6 +16,7 @@ import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/log/bytes.ts';
 import { DecodeError } from '@grapevine/shared/log/decode-error.ts';
 import { decodeEntry, type Entry, maxEntryBytes, writeEntry } from '@grapevine/shared/log/entry.ts';
 import { originLength, type SignedHead } from '@grapevine/shared/log/head.ts';
+import { pooledBytes } from '@grapevine/shared/log/pooled-bytes.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import { type ArchivedRecord, archivedEntry, type LocalEntry } from './archived-record.ts';
 
@@ -54,7 +55,6 @@ const countAt = 1 + originLength + 6;
 const headerBytes = countAt + 2 + (6 + hashBytes + 8 + publicKeyBytes + signatureBytes);
 const entryHeaderBytes = 1 + 4;
 const wrongLength = 'A hash, key or signature of the segment has the wrong length.';
-const noBytes = new Uint8Array(0);
 
 /** Size of a segment with one erased record. Entries take more. */
 export const minSegmentBytes = headerBytes + 1 + hashBytes;
@@ -177,12 +177,10 @@ export function leafOf(hash: Pick<TreeHash, 'leaf'>, record: SegmentRecord): Uin
   return record.kind === 'entry' ? hash.leaf(record.bytes) : record.leafHash;
 }
 
-/** Returns `leafOf` each record, concatenated. Faster than hashing them one by one. */
-export function leavesOf(hash: Pick<TreeHash, 'leaves'>, records: readonly SegmentRecord[]): Uint8Array {
-  const leaves = hash.leaves(records.map((record) => (record.kind === 'entry' ? record.bytes : noBytes)));
-  records.forEach((record, i) => {
-    if (record.kind !== 'entry') leaves.set(record.leafHash, i * hashBytes);
-  });
+/** Returns `leafOf` each record, concatenated. */
+export function leavesOf(hash: Pick<TreeHash, 'leaf'>, records: readonly SegmentRecord[]): Uint8Array {
+  const leaves = pooledBytes(records.length * hashBytes);
+  for (const [i, record] of records.entries()) leaves.set(leafOf(hash, record), i * hashBytes);
   return leaves;
 }
 
