@@ -89,9 +89,11 @@ async function startNode(network: MemoryNetwork, address: Address, seeds: readon
     store: store.log,
     views: store.log.views,
     schemas: store.log.schemas,
-    scrubber: createScrubber(store.log),
-    repairs: createRepairs(store.log),
-    forks: idleForkWatch(store.log),
+    integrity: () => ({
+      scrubber: createScrubber(store.log),
+      repairs: createRepairs(store.log),
+      forks: idleForkWatch(store.log),
+    }),
     transport: new SealedTransport({
       transport: network.open(address),
       sealer: new PlainSealer(origin),

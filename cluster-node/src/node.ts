@@ -1,3 +1,4 @@
+import { EventEmitter } from 'node:events';
 import type { Clock } from '@grapevine/shared/clock.ts';
 import { encodeToken, type Vector } from '@grapevine/shared/contracts/consistency-token.ts';
 import type { MissingLog } from '@grapevine/shared/contracts/forget.ts';
@@ -32,6 +33,7 @@ import { namesJobAuthor, withoutFalseAuthor } from './job-author.ts';
 import { logNotice, type OwnReport, reportMembers, reportMembership } from './membership-report.ts';
 import { MessageSchemas } from './message-schemas/message-schemas.ts';
 import type { NodeService, PublishOutcome } from './node-service.ts';
+import { clockSetBack } from './own-origin.ts';
 import { Publisher, type WriteConcern } from './publisher.ts';
 import type { DataDamage } from './store/damage.ts';
 import type { CheckedSegment, LogStore } from './store/log-store.ts';
@@ -43,6 +45,24 @@ import type { TopicSchemas } from './views/topic-schemas.ts';
 import type { Views } from './views/views.ts';
 import type { Address } from './wire/messages.ts';
 
+/** What finds and repairs damage and forks in a node's logs. */
+export interface Integrity {
+  readonly scrubber: Scrubber;
+  readonly repairs: Repairs;
+  readonly forks: ForkWatch;
+}
+
+interface NodeEvents {
+  /** A commit has been flushed. The replica learns of it afterwards. */
+  committed: [segments: readonly CheckedSegment[]];
+  /** The replica has processed an event. */
+  stepped: [];
+  /** See `resumeLog`. */
+  logReplaced: [origin: string, adopted: readonly CheckedSegment[]];
+  /** The node has stopped writing for good, and needs a new origin. */
+  retired: [reason: string];
+}
+
 export interface ClusterNodeParts {
   readonly options: ReplicaOptions;
   readonly ports: Omit<CorePorts, 'log' | 'verifier'>;
@@ -53,9 +73,8 @@ export interface ClusterNodeParts {
   readonly views: Views;
   readonly bodies: Bodies;
   readonly schemas: TopicSchemas;
-  readonly scrubber: Pick<Scrubber, 'counts' | 'suspect'>;
-  readonly repairs: Pick<Repairs, 'repair'>;
-  readonly forks: Pick<ForkWatch, 'counts' | 'list' | 'suspect'>;
+  /** Called once, before the node's first step. */
+  readonly integrity: (node: ClusterNode) => Integrity;
   /** The health of the store's disk. Absent if the store has none. */
   readonly disk?: StoreHealth;
   readonly transport: SealedTransport;
@@ -63,12 +82,6 @@ export interface ClusterNodeParts {
   readonly logger: Logger;
   /** Makes the boot epoch of every later start greater than `epoch`. */
   readonly raiseBootEpoch: (epoch: number) => void;
-  /** Called if the wall clock was set back so far that this node needs a new origin. Its log ends at `lastMs`. */
-  readonly onClockSetBack?: (lastMs: number) => void;
-  /** Called with the segments of every commit, for metrics. */
-  readonly onCommitted?: (segments: readonly CheckedSegment[]) => void;
-  /** Called after every event that this node has processed. */
-  readonly onStep?: () => void;
   /** Largest message body in bytes. */
   readonly maxBodyBytes: number;
 }
@@ -91,6 +104,8 @@ export class ClusterNode implements NodeService, Stoppable {
   readonly bodies: Bodies;
   readonly schemas: MessageSchemas;
   readonly replica: Replica;
+  readonly integrity: Integrity;
+  readonly events = new EventEmitter<NodeEvents>();
   readonly #parts: ClusterNodeParts;
   readonly #publisher: Publisher;
   /** The start on the monotonic clock. */
@@ -126,6 +141,7 @@ export class ClusterNode implements NodeService, Stoppable {
         return () => clearTimeout(timer);
       },
     });
+    this.integrity = parts.integrity(this);
     transport.onMessage((message, sender) => this.#step({ type: 'message', sender, message }));
     transport.onForeignVersion((version, sender) => this.#step({ type: 'foreign-version', sender, version }));
     parts.disk?.onRecovered(() => this.#step({ type: 'store-recovered' }));
@@ -133,9 +149,7 @@ export class ClusterNode implements NodeService, Stoppable {
   }
 
   async publish(author: string, request: PublishRequest): Promise<PublishOutcome> {
-    const reason = this.#rejectionReason();
-    if (reason !== undefined) throw new GrapevineError('UNAVAILABLE', reason, { retryAfterSeconds: 1 });
-    this.#requireDisk();
+    this.#requireWritable();
     if (this.schemas.loading !== undefined) await this.schemas.loading;
     if (!request.messages.some(namesJobAuthor)) return await this.#publisher.publish(author, request);
     const messages = await Promise.all(request.messages.map((message) => withoutFalseAuthor(this, message)));
@@ -236,16 +250,16 @@ export class ClusterNode implements NodeService, Stoppable {
   }
 
   suspect(damage: DataDamage): void {
-    this.#parts.scrubber.suspect(damage);
+    this.integrity.scrubber.suspect(damage);
   }
 
   async repair(request: RepairRequest): Promise<RepairReport> {
     if (!request.dryRun) this.#requireDisk();
-    return this.#parts.repairs.repair(request);
+    return this.integrity.repairs.repair(request);
   }
 
   forks(): readonly Fork[] {
-    return this.#parts.forks.list();
+    return this.integrity.forks.list();
   }
 
   /** Accepts no segments for the log of `origin` until `resumeLog` is called. The log must be another node's. */
@@ -253,15 +267,18 @@ export class ClusterNode implements NodeService, Stoppable {
     this.#step({ type: 'hold-log', origin });
   }
 
-  /** Continues a log that was held, in its current state in the store. No commit of it may be in progress. */
-  resumeLog(origin: string): void {
+  /** Continues a log that was held, in its current state in the store, which ends with `adopted`. No commit of it may be in progress. */
+  resumeLog(origin: string, adopted: readonly CheckedSegment[]): void {
     this.#step({ type: 'log-replaced', origin });
+    this.events.emit('logReplaced', origin, adopted);
   }
 
   /** Stops writing to this node's log for good. Publishes are rejected with `reason`. */
   retire(reason: string): void {
+    if (this.#retired !== undefined) return;
     this.#retired = reason;
     this.#step({ type: 'retire', reason });
+    this.events.emit('retired', reason);
   }
 
   /**
@@ -277,14 +294,18 @@ export class ClusterNode implements NodeService, Stoppable {
   }
 
   async #writeRecord(record: EntryDraft, concern: WriteConcern): Promise<PublishOutcome> {
-    const reason = this.#rejectionReason();
-    if (reason !== undefined) throw new GrapevineError('UNAVAILABLE', reason, { retryAfterSeconds: 1 });
-    this.#requireDisk();
+    this.#requireWritable();
     return this.#publisher.writeRecord(record, concern);
   }
 
   #diskTrouble(): string | undefined {
     return this.#parts.disk?.refusal?.message ?? this.replica.trouble;
+  }
+
+  #requireWritable(): void {
+    const reason = this.#rejectionReason();
+    if (reason !== undefined) throw new GrapevineError('UNAVAILABLE', reason, { retryAfterSeconds: 1 });
+    this.#requireDisk();
   }
 
   #requireDisk(): void {
@@ -302,8 +323,8 @@ export class ClusterNode implements NodeService, Stoppable {
   }
 
   #ownReport(): OwnReport {
-    const { quarantined, viewRecords: mendedViews } = this.#parts.scrubber.counts;
-    const { open: forks } = this.#parts.forks.counts;
+    const { quarantined, viewRecords: mendedViews } = this.integrity.scrubber.counts;
+    const { open: forks } = this.integrity.forks.counts;
     const { clock } = this.#parts;
     const startedMs = Math.round(clock.wallMs() - (clock.monotonicMs() - this.#startedMs));
     return {
@@ -323,7 +344,7 @@ export class ClusterNode implements NodeService, Stoppable {
     const now = { wallMs: clock.wallMs(), monotonicMs: clock.monotonicMs() };
     for (const effect of this.replica.step(event, now)) this.#apply(effect);
     this.#scheduleWake(this.replica.wakeAtMs, now.monotonicMs);
-    this.#parts.onStep?.();
+    this.events.emit('stepped');
   }
 
   /**
@@ -368,13 +389,13 @@ export class ClusterNode implements NodeService, Stoppable {
       case 'refused-segment':
         this.#parts.logger.warn({ sender: effect.sender, reason: effect.reason }, 'refused a segment');
         // The signature does not tell whether this is a fork, so compare the logs.
-        this.#parts.forks.suspect(effect.sender);
+        this.integrity.forks.suspect(effect.sender);
         break;
       case 'contradicted':
-        this.#parts.forks.suspect(effect.peer);
+        this.integrity.forks.suspect(effect.peer);
         break;
       case 'clock-set-back':
-        this.#parts.onClockSetBack?.(effect.lastMs);
+        this.retire(clockSetBack(effect.lastMs));
         break;
       case 'notice':
         logNotice(effect.notice, this.#parts.logger);
@@ -386,7 +407,7 @@ export class ClusterNode implements NodeService, Stoppable {
   #commit({ commitId, segments }: Extract<ReplicaEffect, { type: 'commit' }>): void {
     this.#parts.store.commit(segments).then(
       () => {
-        this.#parts.onCommitted?.(segments);
+        this.events.emit('committed', segments);
         this.#step({ type: 'committed', commitId });
       },
       (error: unknown) => {

@@ -34,7 +34,7 @@ export function createForkWatch(
 ): ForkWatch {
   const head: NodeService['head'] = (origin) => store.heads().find((one) => one.origin === origin);
   const root = { node: 'node-1', origin: '0'.repeat(32), messages: 0, origins: 0, token: '' };
-  const service = {
+  const node = {
     name: 'node-1',
     log: store,
     head,
@@ -43,7 +43,7 @@ export function createForkWatch(
     suspect: onDamage,
   };
   return new ForkWatch({
-    service: () => service,
+    node,
     store,
     checks: { hash: fastTreeHash, verifier: nodeHeadVerifier },
     historyOf,

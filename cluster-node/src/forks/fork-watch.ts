@@ -24,8 +24,7 @@ export interface PeerHistory {
 }
 
 export interface ForkWatchParts {
-  /** The node itself. Called only after the node has started. */
-  readonly service: () => Pick<NodeService, 'name' | 'head' | 'members' | 'root' | 'log' | 'suspect'>;
+  readonly node: Pick<NodeService, 'name' | 'head' | 'members' | 'root' | 'log' | 'suspect'>;
   readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
   readonly checks: LogChecks;
   readonly historyOf: (peer: Member) => PeerHistory;
@@ -106,17 +105,17 @@ export class ForkWatch implements Stoppable {
   async compareWith(peer: Member): Promise<readonly FoundFork[]> {
     this.#remember(peer);
     const history = this.#parts.historyOf(peer);
-    if ((await history.root()) === this.#parts.service().root().root) {
+    if ((await history.root()) === this.#parts.node.root().root) {
       await this.#record(peer, []);
       return [];
     }
     const found: FoundFork[] = [];
     const { heads } = await history.heads();
-    const { service, checks } = this.#parts;
+    const { node, checks } = this.#parts;
     for (const head of heads) {
-      const own = service().head(head.origin);
+      const own = node.head(head.origin);
       if (own === undefined) continue;
-      const tree = new ProvenTree(service().log.tree(head.origin), own, checks.hash);
+      const tree = new ProvenTree(node.log.tree(head.origin), own, checks.hash);
       const fork = await findForkAt(peer, tree, head, history.treeOf(head.origin), checks);
       if (fork !== undefined) found.push(fork);
       await nextTurn();
@@ -162,10 +161,10 @@ export class ForkWatch implements Stoppable {
   }
 
   #reachable(): Member[] {
-    const service = this.#parts.service();
+    const { node } = this.#parts;
     const isPeer = ({ name, state }: Member): boolean =>
-      name !== service.name && (state === 'alive' || state === 'suspect');
-    return service.members().filter(isPeer);
+      name !== node.name && (state === 'alive' || state === 'suspect');
+    return node.members().filter(isPeer);
   }
 
   #isDue(peer: Member, nowMs: number): boolean {
@@ -186,14 +185,14 @@ export class ForkWatch implements Stoppable {
   }
 
   async #tryCompare(peer: Member): Promise<void> {
-    const { logger, service } = this.#parts;
+    const { logger, node } = this.#parts;
     const { comparisons } = this.counts;
     try {
       const forks = await this.compareWith(peer);
       comparisons[forks.length === 0 ? 'agreed' : 'forked'] += 1;
     } catch (error) {
       comparisons.failed += 1;
-      if (error instanceof DataDamage) service().suspect(error);
+      if (error instanceof DataDamage) node.suspect(error);
       else logger.info({ peer: peer.name, reason: String(error) }, 'could not compare with a peer');
     }
   }

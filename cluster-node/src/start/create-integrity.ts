@@ -1,0 +1,64 @@
+import { systemClock as clock } from '@grapevine/shared/clock.ts';
+import { systemRandom as random } from '@grapevine/shared/random.ts';
+import { nodeHeadVerifier } from '../crypto/ed25519.ts';
+import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
+import { Repairer } from '../damage/repairer.ts';
+import { Repairs } from '../damage/repairs.ts';
+import { Scrubber } from '../damage/scrubber.ts';
+import { type AdoptParts, AdoptRun } from '../forks/adopt-run.ts';
+import { ForkWatch } from '../forks/fork-watch.ts';
+import { setAsideFolder } from '../forks/set-aside.ts';
+import { type PeerAccess, PeerClient } from '../http/peer-client.ts';
+import { peerSegments } from '../http/peer-segments.ts';
+import { requireMember } from '../http/require-member.ts';
+import type { ClusterNode, Integrity } from '../node.ts';
+import type { Startup } from './startup.ts';
+
+/** Time limit for comparing all logs with those of one peer, in milliseconds. A comparison that takes longer is retried later. */
+const comparisonMs = 30_000;
+
+/** Creates what finds and repairs damage and forks in the logs of `node`. Starts nothing. */
+export function createIntegrity({ config, logger }: Startup, node: ClusterNode, access: PeerAccess): Integrity {
+  const { scrub, dataDir } = config.node;
+  const common = { store: node.log, checks: { hash: fastTreeHash, verifier: nodeHeadVerifier }, clock, logger };
+  const source = peerSegments({ peers: () => node.members().filter(({ name }) => name !== node.name), access, random });
+  const repairer = new Repairer({ ...common, source });
+  const scrubber = new Scrubber({ ...common, repairer, options: scrub, commits: () => node.replica.counts.commits });
+  const forks = new ForkWatch({
+    ...common,
+    node,
+    historyOf: (peer) => new PeerClient(peer, access, AbortSignal.timeout(comparisonMs)),
+    intervalMs: scrub.compareMs,
+    random,
+    onFork: ({ origin, seq, endedMs }) => {
+      if (origin === node.origin && endedMs === null) node.retire(`its log forked at entry ${seq}`);
+    },
+  });
+  const adoption: AdoptParts = {
+    ...common,
+    bodies: node.bodies,
+    source,
+    compareWith: async (peer) => forks.compareWith(requireMember(node, peer)),
+    overcome: (origin, seq) => forks.overcome(origin, seq),
+    holder: {
+      hold: (origin) => {
+        scrubber.logReplaced(origin);
+        node.holdLog(origin);
+      },
+      release: (origin, adopted) => {
+        scrubber.logReplaced(origin);
+        node.resumeLog(origin, adopted);
+      },
+    },
+    folder: setAsideFolder(dataDir),
+    ownOrigin: node.origin,
+  };
+  const repairs = new Repairs({
+    ...common,
+    node: node.name,
+    repairer,
+    forks: () => forks.list(),
+    adopt: (request, stop) => new AdoptRun(adoption, request, stop),
+  });
+  return { scrubber, repairs, forks };
+}

@@ -1,0 +1,49 @@
+import { systemClock } from '@grapevine/shared/clock.ts';
+import type { Archive } from '../archive/archive.ts';
+import { observeUsedBytes } from '../archive/archive-metrics.ts';
+import { ArchiveReader } from '../archive/archive-reader.ts';
+import { type Bodies, localBodies } from '../archive/bodies.ts';
+import { openArchive } from '../archive/open-archive.ts';
+import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
+import { claimBootEpoch } from '../data-folder/boot-epoch.ts';
+import { claimFolder } from '../data-folder/folder-owner.ts';
+import { type NodeStore, openNodeStore } from '../node-store.ts';
+import { type OwnOrigin, openOwnOrigin, retireCopiedOrigin } from '../own-origin.ts';
+import { StoreHealth } from '../store-health.ts';
+import { signLastCommit } from '../unsigned-commit.ts';
+import { waitForRoom } from '../wait-for-room.ts';
+import type { Startup } from './startup.ts';
+
+/** A node's stored data, and the identity under which it writes. */
+export interface NodeData extends OwnOrigin {
+  readonly bootEpoch: number;
+  readonly store: NodeStore;
+  readonly disk: StoreHealth;
+  readonly bodies: Bodies;
+  /** Undefined if no archive is configured. */
+  readonly archived: { readonly archive: Archive; readonly reader: ArchiveReader } | undefined;
+}
+
+/** Opens the data folder and the archive. Throws the errors of `openNodeStore` and `claimFolder`. */
+export async function openData({ config, logger, metrics, opened }: Startup): Promise<NodeData> {
+  const { dataDir, name } = config.node;
+  const disk = new StoreHealth(metrics, logger);
+  const store = await openNodeStore(dataDir, disk);
+  opened.defer(() => store.close());
+  claimFolder(dataDir, name);
+  observeUsedBytes(metrics, store.usedBytes);
+  if (store.recovered.length > 0) logger.error({ origins: store.recovered }, 'rebuilt damaged trees or heads');
+
+  const identity = await waitForRoom(async () => {
+    await signLastCommit(store.log, dataDir, logger);
+    retireCopiedOrigin(dataDir, logger);
+    const origin = openOwnOrigin(dataDir, { heads: store.log.heads(), wallMs: systemClock.wallMs(), logger });
+    return { ...origin, bootEpoch: claimBootEpoch(dataDir, systemClock) };
+  }, logger);
+
+  const archive = openArchive(config.archive, name);
+  if (archive === undefined) return { ...identity, store, disk, bodies: localBodies, archived: undefined };
+  const reader = new ArchiveReader({ archive, data: store.log.flushed, hash: fastTreeHash });
+  store.log.restoreWith((segment) => reader.segment(segment));
+  return { ...identity, store, disk, bodies: reader, archived: { archive, reader } };
+}

@@ -1,0 +1,85 @@
+import { systemClock } from '@grapevine/shared/clock.ts';
+import type { NodeConfig } from '@grapevine/shared/config/schema.ts';
+import { systemRandom } from '@grapevine/shared/random.ts';
+import { timeArrivals } from '../arrival-times.ts';
+import { observeClockDifferences, reportClockDifferences } from '../clock-differences.ts';
+import type { ReplicaOptions } from '../core/replica.ts';
+import { AheadVerifier } from '../crypto/ahead-verifier.ts';
+import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
+import { raiseBootEpoch } from '../data-folder/boot-epoch.ts';
+import { PeerClient } from '../http/peer-client.ts';
+import { httpUrl } from '../membership-report.ts';
+import { ClusterNode } from '../node.ts';
+import { observeNode } from '../node-metrics.ts';
+import { RetentionRules } from '../retention/rules.ts';
+import { spokenVersions } from '../wire/version.ts';
+import { createIntegrity } from './create-integrity.ts';
+import type { NodeData } from './open-data.ts';
+import type { NodeNetwork } from './open-network.ts';
+import type { Startup } from './startup.ts';
+
+/** Creates the node, which begins to gossip immediately. */
+export function startReplication(startup: Startup, data: NodeData, network: NodeNetwork): ClusterNode {
+  const { config, logger, metrics, opened } = startup;
+  const { store, signer } = data;
+  const { access, transport } = network;
+  const node = new ClusterNode({
+    options: replicaOptions(config.node, data, network),
+    ports: { hash: fastTreeHash, signer, random: systemRandom },
+    verifier: new AheadVerifier(),
+    segments: (peer, request, signal) =>
+      new PeerClient({ name: peer.name, http: httpUrl(peer) }, access, signal).segments(request),
+    store: store.log,
+    views: store.views,
+    bodies: data.bodies,
+    schemas: store.schemas,
+    integrity: (self) => createIntegrity(startup, self, access),
+    disk: data.disk,
+    transport,
+    clock: systemClock,
+    logger,
+    raiseBootEpoch: (epoch) => raiseBootEpoch(config.node.dataDir, epoch),
+    maxBodyBytes: config.node.maxBodyBytes,
+  });
+  opened.defer(() => node.stop());
+  network.registry.onChange((seeds) => node.useSeeds(seeds));
+  node.events.on('committed', timeArrivals(metrics, systemClock, signer.origin));
+  node.events.on('committed', reportClockDifferences(systemClock, logger));
+  const { scrubber, forks } = node.integrity;
+  observeNode(metrics, node, scrubber.counts, forks.counts, transport.counts, network.udpCounts);
+  observeClockDifferences(metrics, node.replica, systemClock);
+  return node;
+}
+
+function replicaOptions(settings: NodeConfig, data: NodeData, network: NodeNetwork): ReplicaOptions {
+  const { intervalMs, fanout, suspectAfterMs, deadAfterMs, forgetAfterMs, catchUpBytes } = settings.gossip;
+  const { host, registry, maxDatagramBytes } = network;
+  return {
+    self: {
+      name: settings.name,
+      origin: data.signer.origin,
+      bootEpoch: data.bootEpoch,
+      incarnation: 0,
+      heartbeat: 0,
+      state: 'alive',
+      versions: spokenVersions,
+      udp: { host, port: settings.udpPort },
+      http: { host, port: settings.httpPort },
+      tls: settings.tls !== undefined,
+      catchingUp: false,
+    },
+    keepsOrigin: data.keepsOrigin,
+    seeds: registry.peers(),
+    expectsPeers: settings.registry.kind !== 'static',
+    intervalMs,
+    fanout,
+    maxDatagramBytes,
+    seedsOnly: settings.gossip.insecure,
+    suspectAfterMs,
+    deadAfterMs,
+    forgetAfterMs,
+    queueBytes: settings.queueBytes,
+    catchUpBytes,
+    smallestRetentionMs: new RetentionRules(settings.retention).smallestAgeMs,
+  };
+}

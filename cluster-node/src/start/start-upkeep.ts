@@ -1,0 +1,54 @@
+import { systemClock } from '@grapevine/shared/clock.ts';
+import { observeArchive } from '../archive/archive-metrics.ts';
+import { Archiver } from '../archive/archiver.ts';
+import { LogCloser } from '../closed-logs/log-closer.ts';
+import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
+import type { ClusterNode } from '../node.ts';
+import type { OpenQueues } from '../queue-driver/open-queues.ts';
+import { Eraser } from '../retention/eraser.ts';
+import { Retention } from '../retention/retention.ts';
+import { observeRetention } from '../retention/retention-metrics.ts';
+import { RetentionRules } from '../retention/rules.ts';
+import { noWork } from '../retention/unfinished-work.ts';
+import type { DataDamage } from '../store/damage.ts';
+import type { NodeData } from './open-data.ts';
+import { runTask, type Startup } from './startup.ts';
+
+/** Starts the background tasks that check, erase, close, expire and archive stored data. */
+export function startUpkeep(startup: Startup, data: NodeData, node: ClusterNode, queues: OpenQueues | undefined): void {
+  const { config, logger, metrics, opened } = startup;
+  const { store } = data;
+  const { scrubber, repairs, forks } = node.integrity;
+  runTask(startup, scrubber);
+  opened.defer(() => repairs.stop());
+  runTask(startup, forks);
+
+  const onDamage = (damage: DataDamage): void => node.suspect(damage);
+  const common = { store: store.log, hash: fastTreeHash, clock: systemClock, logger, onDamage };
+  runTask(startup, new Eraser({ ...common, erasures: store.erasures, wipe: store.wipe }));
+  const { closedLogs } = store.log;
+  runTask(
+    startup,
+    new LogCloser({ replica: node.replica, closedLogs, append: (records) => node.append(records), logger }),
+  );
+  const rules = new RetentionRules(config.node.retention);
+  const retention = new Retention({ ...common, rules, work: queues?.checkedWork });
+  runTask(startup, retention);
+  observeRetention(metrics, retention);
+
+  if (data.archived === undefined) return;
+  const { archive, reader } = data.archived;
+  const archiver = new Archiver({
+    ...common,
+    archive,
+    usedBytes: store.usedBytes,
+    ownOrigin: node.origin,
+    options: config.archive,
+    work: queues?.work ?? noWork,
+    onErased: () => reader.clear(),
+  });
+  runTask(startup, archiver);
+  // Closed before the archiver stops: calls that wait for the archive would delay the stop.
+  opened.defer(() => archive.close());
+  observeArchive(metrics, archiver, reader);
+}
