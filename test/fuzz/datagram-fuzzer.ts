@@ -76,7 +76,7 @@ export class DatagramFuzzer {
     const message = decodedOr(() => decodeMessage(opened.plaintext));
     this.#count(message?.type ?? 'undecodable');
     if (message === undefined) return;
-    assert.deepEqual(encodeMessage(message), opened.plaintext, 'two encodings of one message');
+    assert.deepEqual(encodeMessage(message, opened.plaintext[0]), opened.plaintext, 'two encodings of one message');
     this.#follow(message);
   }
 

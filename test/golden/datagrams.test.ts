@@ -105,17 +105,20 @@ const ring = keyRingOf([Uint8Array.from({ length: 32 }, (_, i) => i)]);
 const bootEpoch = 0x018b_cfe5_6800;
 
 for (const [name, message] of Object.entries(messages)) {
+  // The recorded bytes have the first version with this type. Later versions differ only in that byte.
+  const encoded = encodeMessage(message, message.type === 'push' ? 2 : 1);
+
   test(`the bytes of a ${name}`, () => {
     const bytes = fromHex(golden.messages[name] ?? '');
-    assert.equal(toHex(encodeMessage(message)), toHex(bytes));
+    assert.equal(toHex(encoded), toHex(bytes));
     assert.deepEqual(decodeMessage(bytes), message);
   });
 
   test(`the bytes of a sealed ${name}: key 00..1f, epoch 018bcfe56800, counter 5`, () => {
     const bytes = fromHex(golden.sealed[name] ?? '');
     const sealer = new Sealer({ key: ring.sealing, sender: a, bootEpoch, firstCounter: 5 });
-    assert.equal(toHex(sealer.seal(encodeMessage(message))), toHex(bytes));
-    assert.deepEqual(new Opener(ring, b).open(bytes), { sender: a, plaintext: encodeMessage(message) });
+    assert.equal(toHex(sealer.seal(encoded)), toHex(bytes));
+    assert.deepEqual(new Opener(ring, b).open(bytes), { sender: a, plaintext: encoded });
   });
 }
 

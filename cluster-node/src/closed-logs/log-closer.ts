@@ -3,7 +3,6 @@ import type { Logger } from 'pino';
 import { BackgroundTask } from '../background-task.ts';
 import type { Replica } from '../core/replica.ts';
 import type { EntryDraft } from '../core/writer.ts';
-import { closedLogsVersion } from '../wire/version.ts';
 import type { ClosedLogs } from './closed-logs.ts';
 import { type ClosingRecord, closingRecord, maxLogsPerClosing } from './closing-record.ts';
 
@@ -85,9 +84,7 @@ export class LogCloser implements Stoppable {
     const members = membership.records();
     const { origin: self } = membership.self;
     const isFirst = members.every(({ origin, state }) => state !== 'alive' || origin >= self);
-    // Earlier releases would wait for a log with the name of the closing.
-    const areAllAble = members.every(({ versions }) => versions.highest >= closedLogsVersion);
-    if (!replica.mayWrite || !isFirst || !areAllAble) return undefined;
+    if (!replica.mayWrite || !isFirst) return undefined;
     const continued = closedLogs.continuedBy(self);
     if (continued === undefined) return undefined;
     const ofMembers = new Set(members.map(({ origin }) => origin));

@@ -14,7 +14,6 @@ import {
   type PullResponse,
   type Push,
 } from '../wire/messages.ts';
-import { pushVersion, versionFor } from '../wire/version.ts';
 import { AmnesiaGuard } from './amnesia-guard.ts';
 import type { MembershipNotice } from './events.ts';
 import { MemberComparison } from './member-comparison.ts';
@@ -442,12 +441,11 @@ export class Gossip {
   }
 
   /** Adds new segments of this node's own log to a nudge about it, if the peer has everything before them. */
-  #withSegments(nudge: Nudge, { origin: peer, versions }: MemberDigest, nowMs: number): Nudge | Push {
+  #withSegments(nudge: Nudge, { origin: peer }: MemberDigest, nowMs: number): Nudge | Push {
     const { heads } = nudge;
     const { self } = this.membership;
-    const version = versionFor(self.versions, versions, 0) ?? 0;
     // In large clusters, peers also receive the segments from each other.
-    const mayPush = version >= pushVersion && nudgesAll(this.membership.reachable().length);
+    const mayPush = nudgesAll(this.membership.reachable().length);
     if (!mayPush || heads.every(({ origin }) => origin !== self.origin)) return nudge;
     const room = maxPayload(this.#options.maxDatagramBytes) - pushBytes - heads.length * originSizeBytes;
     const held = this.knowledge.heldBy(peer);

@@ -1,7 +1,7 @@
 import { equalBytes } from '@grapevine/shared/log/bytes.ts';
 import { maxPayload } from '../wire/limits.ts';
 import type { Address, MemberDigest, NodeMessage, PullRequest } from '../wire/messages.ts';
-import { closedLogsVersion, type VersionRange, versionFor } from '../wire/version.ts';
+import { type VersionRange, versionFor } from '../wire/version.ts';
 import type { FlushedLog } from './flushed-log.ts';
 import type { LogTips } from './log-tips.ts';
 import type { Membership } from './membership.ts';
@@ -74,15 +74,14 @@ export class MessageSender {
 
   /**
    * Sends a pull request with as much of the vector as fits. If `wanted` is an origin, the part around it is chosen. Closed logs are named together
-   * if the recipient understands that, the wanted log is named, and everything fits.
+   * if the wanted log is named and everything fits.
    */
   request(to: Recipient, parameters: PullParameters, wanted: string | undefined): void {
     const { flushed } = this.#ports;
     const room = requestRoom(this.#options.maxDatagramBytes, parameters.members, parameters.partials);
     const summary = flushed.summary();
-    const isUnderstood = to.versions !== undefined && to.versions.highest >= closedLogsVersion;
     const isNamed = wanted === undefined || summary.has(wanted);
-    const described = isUnderstood && isNamed && summary.size <= room ? summary : flushed.vector;
+    const described = isNamed && summary.size <= room ? summary : flushed.vector;
     const { range, vector } = sliceVector(described, room, this.round, wanted);
     this.send(to, { type: 'pull-request', ...parameters, range, vector, root: flushed.root() });
   }

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { draft } from './origin.fixture.ts';
 import type { TestReplica } from './replica.fixture.ts';
-import { cluster, TestNetwork } from './replica-network.fixture.ts';
+import { cluster, type TestNetwork } from './replica-network.fixture.ts';
 
 /** Publishes at `author` and returns the types of all messages that follow from it, sorted. */
 async function messagesOf(network: TestNetwork, author: TestReplica, bodyBytes: number, acks = 1): Promise<string[]> {
@@ -40,19 +40,12 @@ describe('a publish in a small cluster', () => {
     assert.equal(author.replica.heldBy(peer.signer.origin), 3);
   });
 
-  it('takes a pull if the message does not fit into a datagram, or if the peer supports only version 1', async () => {
+  it('takes a pull if the message does not fit into a datagram', async () => {
     const { network, replicas } = await cluster(2);
     const [author] = replicas;
     assert.ok(author !== undefined);
     assert.ok(!(await messagesOf(network, author, 2_000)).includes('push'));
     assert.deepEqual(sizesAt(network, author), [1, 1]);
-
-    const mixed = new TestNetwork();
-    const next = await mixed.start({ index: 1 });
-    await mixed.start({ index: 2, self: { versions: { lowest: 1, highest: 1 } } });
-    await mixed.pass(2_000);
-    assert.ok(!(await messagesOf(mixed, next, 100)).includes('push'));
-    assert.deepEqual(sizesAt(mixed, next), [1, 1]);
   });
 
   it('reaches all peers once, and again only if pushes are lost', async () => {

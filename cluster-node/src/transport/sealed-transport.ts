@@ -3,7 +3,7 @@ import { decodeMessage, encodeMessage } from '../wire/codec.ts';
 import type { DatagramOpener, DatagramSealer, Refusal } from '../wire/datagram.ts';
 import { maxPayload } from '../wire/limits.ts';
 import type { Address, NodeMessage } from '../wire/messages.ts';
-import { speaks, spokenVersions, type VersionRange } from '../wire/version.ts';
+import { acceptedVersions, speaks } from '../wire/version.ts';
 import type { Transport } from './transport.ts';
 
 /** `sender` is the origin that sealed the message, and `from` the address that it came from. */
@@ -18,8 +18,6 @@ export interface SealedOptions {
   readonly opener: DatagramOpener;
   /** Maximum size of datagrams to send. Larger ones are still received. */
   readonly maxDatagramBytes: number;
-  /** Supported protocol versions; by default those of this code. */
-  readonly versions?: VersionRange;
 }
 
 /** Why a received datagram was dropped: it could not be opened, or its content is not a message of a supported version. */
@@ -41,15 +39,13 @@ export class SealedTransport {
   readonly #sealer: DatagramSealer;
   readonly #opener: DatagramOpener;
   readonly #maxPayload: number;
-  readonly #versions: VersionRange;
   #onForeignVersion: ForeignVersionListener = () => {};
 
-  constructor({ transport, sealer, opener, maxDatagramBytes, versions = spokenVersions }: SealedOptions) {
+  constructor({ transport, sealer, opener, maxDatagramBytes }: SealedOptions) {
     this.#transport = transport;
     this.#sealer = sealer;
     this.#opener = opener;
     this.#maxPayload = maxPayload(maxDatagramBytes);
-    this.#versions = versions;
   }
 
   get address(): Address {
@@ -61,7 +57,7 @@ export class SealedTransport {
    * depends on the length of member names, so throwing an error could crash one node after another. Throws `RangeError` or
    * `DecodeError` if the message exceeds any other limit of the protocol.
    */
-  send(to: Address, message: NodeMessage, version: number = this.#versions.highest): void {
+  send(to: Address, message: NodeMessage, version?: number): void {
     const plaintext = encodeMessage(message, version);
     if (plaintext.length > this.#maxPayload) {
       increment(this.counts.oversized, message.type);
@@ -80,12 +76,12 @@ export class SealedTransport {
         return;
       }
       const [version] = opened.plaintext;
-      if (version !== undefined && !speaks(this.#versions, version)) {
+      if (version !== undefined && !speaks(acceptedVersions, version)) {
         increment(this.counts.dropped, 'incompatible');
         this.#onForeignVersion(version, opened.sender);
         return;
       }
-      const message = decodeOrUndefined(opened.plaintext, this.#versions);
+      const message = decodeOrUndefined(opened.plaintext);
       if (message === undefined) {
         increment(this.counts.dropped, 'undecodable');
         return;
@@ -105,9 +101,9 @@ export class SealedTransport {
   }
 }
 
-function decodeOrUndefined(plaintext: Uint8Array, versions: VersionRange): NodeMessage | undefined {
+function decodeOrUndefined(plaintext: Uint8Array): NodeMessage | undefined {
   try {
-    return decodeMessage(plaintext, versions);
+    return decodeMessage(plaintext);
   } catch (error) {
     if (error instanceof DecodeError) return undefined;
     throw error;

@@ -230,10 +230,9 @@ for (const [name, message] of Object.entries(broken)) {
   });
 }
 
-test('a message has the lowest version that has its type, and exists in all later ones', () => {
-  assert.deepEqual([encodeMessage(nudge)[0], encodeMessage(push)[0]], [1, 2]);
-  assert.deepEqual(decodeMessage(encodeMessage(nudge, 2)), nudge);
-  assert.throws(() => encodeMessage(push, 1), /Version 1 has no messages of type push/);
+test('a message has version 3, and is also read in the versions with which release 0.2.0 greets', () => {
+  assert.deepEqual([encodeMessage(nudge)[0], encodeMessage(push)[0]], [3, 3]);
+  for (const version of [1, 2]) assert.deepEqual(decodeMessage(encodeMessage(nudge, version)), nudge);
 });
 
 /** The encoded `message` with the bytes at `at` replaced. */
@@ -256,7 +255,6 @@ const fragmentAt = piecesAt + 2;
 const invalid: Record<string, [expected: RegExp, bytes: Uint8Array]> = {
   'another version': [/version 1 to 3/, patched(nudge, 0, 4)],
   'an unknown type': [/type 1 to 6/, patched(push, 1, 7)],
-  'a push in version 1': [/type 1 to 5/, patched(push, 0, 1)],
   'a push without segments': [/number of segments/, patched({ ...push, heads: [] }, 5, 0, 0)],
   'a push with another flag': [/"awaited"/, patched(push, 2, 2)],
   'too many sums': [/number of sums/, patched(membersRequest, 22, 7)],

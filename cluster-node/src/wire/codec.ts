@@ -27,7 +27,7 @@ import {
   type PullResponse,
   type Push,
 } from './messages.ts';
-import { pushVersion, speaks, spokenVersions, type VersionRange } from './version.ts';
+import { acceptedVersions, speaks, spokenVersions } from './version.ts';
 
 const pullRequestType = 1;
 const pullResponseType = 2;
@@ -41,14 +41,12 @@ const writer = new ByteWriter(maxPayload(maxDatagramBytes), 2_048);
 
 /**
  * Encodes a message: version u8, type u8 (1 pull request, 2 pull response, 3 nudge, 4 members request, 5 members response, 6 push),
- * then the body of that type. By default, the version is the lowest one that has this type.
+ * then the body of that type.
  *
- * Throws `DecodeError` or `RangeError` if the message is invalid, does not exist in the version or does not fit into a datagram. That is a
+ * Throws `DecodeError` or `RangeError` if the message is invalid or does not fit into a datagram. That is a
  * defect of the caller.
  */
-export function encodeMessage(message: NodeMessage, version: number = firstVersionOf(message)): Uint8Array {
-  if (version < firstVersionOf(message))
-    throw new RangeError(`Version ${version} has no messages of type ${message.type}.`);
+export function encodeMessage(message: NodeMessage, version: number = spokenVersions.highest): Uint8Array {
   writer.reset();
   writer.u8(version);
   switch (message.type) {
@@ -74,26 +72,23 @@ export function encodeMessage(message: NodeMessage, version: number = firstVersi
   return writer.finish();
 }
 
-function firstVersionOf({ type }: NodeMessage): number {
-  return type === 'push' ? pushVersion : spokenVersions.lowest;
-}
-
 /**
  * Decodes a message. Throws only `DecodeError`, for any bytes that `encodeMessage` does not produce. Segments, fragments,
  * bitmaps and the root are views of `bytes`: copy them before reusing the buffer.
  */
-export function decodeMessage(bytes: Uint8Array, versions: VersionRange = spokenVersions): NodeMessage {
+export function decodeMessage(bytes: Uint8Array): NodeMessage {
   const reader = new ByteReader(bytes);
   const version = reader.u8();
-  if (!speaks(versions, version)) {
-    throw new DecodeError(`Expected message version ${versions.lowest} to ${versions.highest}, found ${version}.`);
+  if (!speaks(acceptedVersions, version)) {
+    const { lowest, highest } = acceptedVersions;
+    throw new DecodeError(`Expected message version ${lowest} to ${highest}, found ${version}.`);
   }
-  const message = readBody(reader, reader.u8(), version);
+  const message = readBody(reader, reader.u8());
   reader.end();
   return message;
 }
 
-function readBody(reader: ByteReader, type: number, version: number): NodeMessage {
+function readBody(reader: ByteReader, type: number): NodeMessage {
   switch (type) {
     case pullRequestType:
       return readPullRequest(reader);
@@ -106,9 +101,9 @@ function readBody(reader: ByteReader, type: number, version: number): NodeMessag
     case membersResponseType:
       return readMembersResponse(reader);
     case pushType:
-      if (version >= pushVersion) return readPush(reader);
+      return readPush(reader);
   }
-  throw new DecodeError(`Expected a message of type 1 to ${version < pushVersion ? 5 : 6}, found ${type}.`);
+  throw new DecodeError(`Expected a message of type 1 to 6, found ${type}.`);
 }
 
 /**

@@ -1,3 +1,5 @@
+import { previousRelease } from '@grapevine/shared/previous-release.ts';
+
 /** A range of protocol versions, inclusive: 1 to 255. A node supports every version in its range. */
 export interface VersionRange {
   readonly lowest: number;
@@ -5,16 +7,13 @@ export interface VersionRange {
 }
 
 /**
- * The versions that this code reads and writes. Raise `highest` for a change that older nodes could misread. Raise `lowest`
+ * The versions that a node offers to its peers. Raise `highest` for a change that older nodes could misread. Raise `lowest`
  * once no node of that version is running any more.
  */
-export const spokenVersions: VersionRange = { lowest: 1, highest: 3 };
+export const spokenVersions: VersionRange = { lowest: 3, highest: 3 };
 
-/** The first version with pushes. All other messages are the same in both versions. */
-export const pushVersion = 2;
-
-/** The first version whose nodes understand vectors that name closed logs together. */
-export const closedLogsVersion = 3;
+/** The versions that a received message may have. */
+export const acceptedVersions: VersionRange = { ...spokenVersions, lowest: previousRelease.greetingVersion };
 
 /**
  * Turns for which a node with an unknown range gets the same version. It usually responds to the lowest one within a turn, and logs a warning

@@ -2,22 +2,15 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decodePayload, encodePayload } from './identity-payload.ts';
 
-const payloadOf = (...scp) => ({ sub: 'ada ,"scp":["x"]}', scp, aud: 'bff', iat: 5 });
+const payload = { sub: 'ada ,"scp":["x"]}', aud: 'bff', iat: 5, scp: ['messages:read', 'messages:write:a/*'] };
+const start = String.raw`{"sub":"ada ,\"scp\":[\"x\"]}","scp":["messages:read","messages:write:a/*"],"aud":"bff","iat":5`;
 
-test('processes of release 0.1.0 get the scopes that they know, and later ones get all', () => {
-  const cases = [
-    [
-      ['messages:read', 'cluster:admin'],
-      ['messages:read', 'cluster:admin'],
-    ],
-    [['messages:read', 'messages:erase', 'messages:write:a/*'], ['messages:read']],
-    [['messages:erase'], []],
-    [[], []],
-  ];
-  for (const [all, known] of cases) {
-    const text = encodePayload(payloadOf(...all));
-    assert.deepEqual(decodePayload(text), payloadOf(...all));
-    // How release 0.1.0 reads it.
-    assert.deepEqual(JSON.parse(text), payloadOf(...known));
-  }
+test('a payload has its scopes once, and not at the end, where release 0.2.0 would remove them', () => {
+  assert.equal(encodePayload(payload), `${start}}`);
+  assert.deepEqual(decodePayload(`${start}}`), payload);
+});
+
+test('a payload of release 0.2.0 that repeats some scopes grants all of them', () => {
+  assert.deepEqual(decodePayload(`${start},"scp":["messages:read"]}`), payload);
+  assert.deepEqual(decodePayload(`${start},"scp":[]}`), payload);
 });
