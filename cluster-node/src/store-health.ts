@@ -1,6 +1,7 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Logger } from 'pino';
-import { Counter, Gauge, Histogram, type Registry } from 'prom-client';
+import { Counter, Histogram, type Registry } from 'prom-client';
+import { scrapedMetrics } from './scraped-metrics.ts';
 import type { StoreObserver } from './store/store-observer.ts';
 
 /** Seconds, from the fastest disks to one that hangs. */
@@ -53,16 +54,7 @@ export class StoreHealth implements StoreObserver {
       labelNames: ['code'],
       registers,
     });
-    const gauge = (name: string, help: string, value: () => number): void => {
-      new Gauge({
-        name,
-        help,
-        registers,
-        collect() {
-          this.set(value());
-        },
-      });
-    };
+    const { gauge } = scrapedMetrics(registry);
     const isWritable = (): number => (this.refusal === undefined ? 1 : 0);
     gauge('grapevine_store_writable', '1 if the store accepts writes, otherwise 0.', isWritable);
     gauge(

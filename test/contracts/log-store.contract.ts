@@ -1,4 +1,4 @@
-/** Tests of `LogStore` and its `Views` for every storage engine (invariants L1 to L3 of log-store.ts). */
+/** Tests of `LogStore` and its `Views` for every storage engine (invariants D1 to D3 of log-store.ts). */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { fastTreeHash } from '@grapevine/cluster-node/crypto/fast-tree-hash.ts';
@@ -119,7 +119,7 @@ export function describeLogStore(name: string, open: () => Promise<StoreUnderTes
     });
 
     withStore(
-      'rejects gaps, repetitions and overlaps, and accepts valid segments afterwards (L2, L3)',
+      'rejects gaps, repetitions and overlaps, and accepts valid segments afterwards (D2, D3)',
       async (store) => {
         const { log, views } = store;
         const [a, b] = [new OriginLog('a'), new OriginLog('b')];

@@ -1,17 +1,12 @@
-import { Counter, Gauge, type Registry } from 'prom-client';
+import type { Registry } from 'prom-client';
+import { scrapedMetrics } from '../scraped-metrics.ts';
 import type { ArchiveReader } from './archive-reader.ts';
 import type { Archiver } from './archiver.ts';
 
 /** Exposes the space that the database uses. */
 export function observeUsedBytes(registry: Registry, usedBytes: () => number): void {
-  new Gauge({
-    name: 'grapevine_database_used_bytes',
-    help: 'Bytes of the database that contain data. Its file can be larger.',
-    registers: [registry],
-    collect() {
-      this.set(usedBytes());
-    },
-  });
+  const help = 'Bytes of the database that contain data. Its file can be larger.';
+  scrapedMetrics(registry).gauge('grapevine_database_used_bytes', help, usedBytes);
 }
 
 /** Exposes the counters of the archive. Values are read when scraped. */
@@ -20,17 +15,7 @@ export function observeArchive(
   { counts: archived }: Pick<Archiver, 'counts'>,
   { counts: read }: Pick<ArchiveReader, 'counts'>,
 ): void {
-  const counter = (name: string, help: string, value: () => number): void => {
-    new Counter({
-      name,
-      help,
-      registers: [registry],
-      collect() {
-        this.reset();
-        this.inc(value());
-      },
-    });
-  };
+  const { counter } = scrapedMetrics(registry);
   counter('grapevine_archive_stored_objects_total', 'Objects stored in the archive.', () => archived.uploads);
   counter('grapevine_archive_stored_bytes_total', 'Bytes stored in the archive.', () => archived.uploadedBytes);
   counter(

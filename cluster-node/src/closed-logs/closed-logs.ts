@@ -1,8 +1,6 @@
 import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
-
 import { closedLogsTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { LogPosition } from '../core/writer.ts';
-import type { CheckedSegment } from '../store/log-store.ts';
 import type { LocalEntry } from '../wire/archived-record.ts';
 import type { OriginSize } from '../wire/messages.ts';
 import { closingIn } from './closing-record.ts';
@@ -77,10 +75,10 @@ export class ClosedLogs {
     for (const entry of entries) this.#add(entry);
   }
 
-  /** Notes a segment that was committed. */
-  committed({ segment, entries }: Pick<CheckedSegment, 'segment' | 'entries'>): void {
+  /** Notes the entries of a segment that was committed. */
+  committed(origin: string, entries: readonly (LocalEntry | undefined)[]): void {
     for (const entry of entries) if (entry?.topic === closedLogsTopic) this.#add(entry);
-    this.#retry(segment.origin);
+    this.#retry(origin);
   }
 
   /** Returns a vector that covers the same, with one entry for all closed logs that it covers completely. */

@@ -1,7 +1,15 @@
 import { topicNameSchema } from '@grapevine/shared/contracts/topic-name.ts';
 import { DataDamage, readStored, unlessDamaged } from '../store/damage.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
-import { everything, postingOfKey, seqKey, successor, topicOfKey, topicOfPosting } from '../store/keys.ts';
+import {
+  everything,
+  isPostingKey,
+  postingOfKey,
+  seqKey,
+  successor,
+  topicOfKey,
+  topicOfPosting,
+} from '../store/keys.ts';
 import type { LogStore } from '../store/log-store.ts';
 import { entryIn, segmentAt } from '../store/stored-log.ts';
 import { postingsOf } from '../views/postings.ts';
@@ -125,7 +133,7 @@ function isStray(reader: KeyValueReader, key: Uint8Array, topic: string | undefi
 
 /** The topic that a key of the table `postings` belongs to; undefined if it is not a valid key. */
 function topicOf(key: Uint8Array): string | undefined {
-  if (key.length < 32 || key.at(-31) !== 0) return undefined;
+  if (!isPostingKey(key)) return undefined;
   const topic = unlessDamaged(() => readStored('Posting', () => topicOfPosting(key)));
   return topicNameSchema.safeParse(topic).data;
 }

@@ -113,7 +113,7 @@ function checkHeadRecord(
     );
     return;
   }
-  if (!isDeepStrictEqual(plain(record.head), plain(newest))) {
+  if (!isDeepStrictEqual(comparable(record.head), comparable(newest))) {
     problems.add(
       `Head of ${origin}: expected that of the last segment, with size ${newest.size} and root ${toHex(newest.root)}, found another, with size ${record.head.size} and root ${toHex(record.head.root)}.`,
     );
@@ -127,7 +127,7 @@ function checkHeadRecord(
 }
 
 /** Makes heads comparable whether their bytes are a Uint8Array or a Buffer. */
-function plain({ size, root, hlc, publicKey, signature }: SignedHead): unknown {
+function comparable({ size, root, hlc, publicKey, signature }: SignedHead): unknown {
   return [size, toHex(root), hlc, toHex(publicKey), toHex(signature)];
 }
 

@@ -1,4 +1,5 @@
 import { Counter, type Registry } from 'prom-client';
+import { scrapedMetrics } from '../scraped-metrics.ts';
 import type { Retention, RetentionCount } from './retention.ts';
 
 /** Exposes the counters of retention. There is one label value for each configured rule. Values are read when scraped. */
@@ -21,13 +22,6 @@ export function observeRetention(registry: Registry, retention: Retention): void
     ({ entries }) => entries,
   );
   byRule('grapevine_retention_erased_bytes_total', 'Bytes that were erased, by rule.', ({ bytes }) => bytes);
-  new Counter({
-    name: 'grapevine_retention_skipped_segments_total',
-    help: 'Segments that retention skipped because they are damaged.',
-    registers: [registry],
-    collect() {
-      this.reset();
-      this.inc(retention.skipped);
-    },
-  });
+  const help = 'Segments that retention skipped because they are damaged.';
+  scrapedMetrics(registry).counter('grapevine_retention_skipped_segments_total', help, () => retention.skipped);
 }

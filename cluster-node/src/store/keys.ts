@@ -102,6 +102,9 @@ export interface PostingPlace {
   readonly firstSeq: number;
 }
 
+/** What follows the topic and its byte 0 in the key of a posting: hlc u64, origin 16, firstSeq u48. */
+const postingPlaceBytes = 8 + 16 + 6;
+
 export function postingKey(topic: string, { hlc, origin, firstSeq }: PostingPlace): Uint8Array {
   writer.reset();
   writePostingPrefix(topic, hlc);
@@ -111,12 +114,18 @@ export function postingKey(topic: string, { hlc, origin, firstSeq }: PostingPlac
 }
 
 export function postingOfKey(key: Uint8Array): PostingPlace {
-  const reader = new ByteReader(key.subarray(-30));
+  const reader = new ByteReader(key.subarray(-postingPlaceBytes));
   return { hlc: reader.u64(), origin: toHex(reader.bytes(16)), firstSeq: reader.u48() };
 }
 
+/** Whether `key` has room for a topic, and the byte 0 where the topic must end. */
+export function isPostingKey(key: Uint8Array): boolean {
+  const topicBytes = key.length - postingPlaceBytes - 1;
+  return topicBytes > 0 && key[topicBytes] === 0;
+}
+
 export function topicOfPosting(key: Uint8Array): string {
-  return topicOfKey(key.subarray(0, -31));
+  return topicOfKey(key.subarray(0, -postingPlaceBytes - 1));
 }
 
 /** Postings of `topic` with clock values from `fromHlc` to `toHlc`, both inclusive. */

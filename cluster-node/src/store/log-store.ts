@@ -39,9 +39,9 @@ export type Maintenance<Result> = (batch: Batch, indexes: Indexes) => Result;
  * The write model: one log per origin, with its tree.
  *
  * Invariants:
- * - L1: reads only return flushed data, which a crash cannot undo.
- * - L2: a commit is atomic: all its segments with tree and views, or nothing.
- * - L3: the segments of an origin are contiguous: `commit` rejects a segment whose `firstSeq` is not the size of the log.
+ * - D1: reads only return flushed data, which a crash cannot undo.
+ * - D2: a commit is atomic: all its segments with tree and views, or nothing.
+ * - D3: the segments of an origin are contiguous: `commit` rejects a segment whose `firstSeq` is not the size of the log.
  */
 export interface LogStore {
   /** The newest signed head of every origin, in no particular order. */

@@ -52,8 +52,7 @@ export class PlaceIndex {
 
   /** Drops the records of flushes up to `flush`, which are visible in `flushed` now. */
   settle(flush: number, flushed: KeyValueReader): void {
-    const [{ flush: oldest } = { flush: Number.POSITIVE_INFINITY }] = this.#flushing;
-    if (oldest <= flush) {
+    if (this.#flushing.some((flushing) => flushing.flush <= flush)) {
       this.#flushing = this.#flushing.filter((flushing) => flushing.flush > flush);
       this.#filters?.noteChange();
     }

@@ -2,7 +2,6 @@ import { damaged } from './damage.ts';
 import type { KeyValueReader } from './key-value.ts';
 import { chunkKey } from './keys.ts';
 import { compareAt, matchesIn, prefixBytes, recordBytes } from './place-record.ts';
-import type { RunFilters } from './run-filters.ts';
 import { readManifest, type SortedRun } from './run-manifest.ts';
 
 /**
@@ -18,7 +17,7 @@ export function findInRuns(
   reader: KeyValueReader,
   index: number,
   prefix: Uint8Array,
-  filters?: Pick<RunFilters, 'excludes'>,
+  filters?: { excludes(run: SortedRun, prefix: Uint8Array): boolean },
 ): Uint8Array[] {
   const found: Uint8Array[] = [];
   for (const run of readManifest(reader, index).runs) {

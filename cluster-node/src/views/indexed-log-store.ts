@@ -96,7 +96,7 @@ export class IndexedLogStore implements LogStore {
         for (const checked of segments) {
           this.erasures.committed(checked);
           this.schemas.committed(checked);
-          this.closedLogs.committed(checked);
+          this.closedLogs.committed(checked.segment.origin, checked.entries);
         }
         resolve();
       };
@@ -204,7 +204,7 @@ export class IndexedLogStore implements LogStore {
   }
 }
 
-/** Returns an error text if `segments` leave a gap or overlap (invariant L3). */
+/** Returns an error text if `segments` leave a gap or overlap (invariant D3). */
 function gapError(batch: Batch, segments: readonly CheckedSegment[]): string | undefined {
   const sizes = new Map<string, number>();
   for (const { segment } of segments) {

@@ -18,7 +18,7 @@ function many(): TestMessage[][] {
 }
 
 describe('a log store with pending writes', () => {
-  test('shows nothing of a commit before it is flushed (L1)', async () => {
+  test('shows nothing of a commit before it is flushed (D1)', async () => {
     const store = await MemoryLogStore.open(fastTreeHash);
     const { log, disk } = store;
     const origin = new OriginLog('a');

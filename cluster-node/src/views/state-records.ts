@@ -18,7 +18,7 @@ import { DecodeError } from '@grapevine/shared/log/decode-error.ts';
 import type { Entry } from '@grapevine/shared/log/entry.ts';
 import { readStored } from '../store/damage.ts';
 import type { KeyRange } from '../store/key-value.ts';
-import { afterPrefix, topicKey, topicOfKey } from '../store/keys.ts';
+import { afterPrefix, topicOfKey } from '../store/keys.ts';
 import type { PostedMessage, TopicPlace } from './postings.ts';
 
 /** A message with a key. */
@@ -152,14 +152,10 @@ export function decodePlaced(key: Uint8Array, value: Uint8Array): KeyedMessage {
   });
 }
 
-/** The last topic in a key. One message needs several keys, and encoding the name each time would take longer than the rest. */
-let lastTopic: { readonly name: string; readonly bytes: Uint8Array } = { name: '', bytes: new Uint8Array(0) };
-
 function startKey(kind: number, topic: string): void {
-  if (topic !== lastTopic.name) lastTopic = { name: topic, bytes: topicKey(topic) };
   writer.reset();
   writer.u8(kind);
-  writer.bytes(lastTopic.bytes);
+  writer.utf8(topic);
   // Topics never contain a byte 0, so the records of different topics do not mix.
   writer.u8(0);
 }

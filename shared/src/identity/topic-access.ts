@@ -1,5 +1,4 @@
-import type { Identity } from './identity.ts';
-import type { TopicScope } from './scopes.ts';
+import type { GrantedScope, TopicScope } from './scopes.ts';
 
 /** A topic, or all topics whose names start with `start`. */
 export interface TopicRange {
@@ -53,8 +52,12 @@ export class TopicAccess {
 
 export const everyTopic = new TopicAccess(['*']);
 
+interface ScopeHolder {
+  readonly scopes: readonly GrantedScope[];
+}
+
 /** Verified identities are reused for many requests. */
-const known: Record<TopicScope, WeakMap<Identity, TopicAccess>> = {
+const known: Record<TopicScope, WeakMap<ScopeHolder, TopicAccess>> = {
   'messages:read': new WeakMap(),
   'messages:write': new WeakMap(),
   'messages:erase': new WeakMap(),
@@ -62,7 +65,7 @@ const known: Record<TopicScope, WeakMap<Identity, TopicAccess>> = {
 };
 
 /** Returns the topics for which `identity` has `scope`. */
-export function topicAccess(identity: Identity, scope: TopicScope): TopicAccess {
+export function topicAccess(identity: ScopeHolder, scope: TopicScope): TopicAccess {
   if (identity.scopes.includes(scope)) return everyTopic;
   let access = known[scope].get(identity);
   if (access === undefined) {
