@@ -31,19 +31,10 @@ export function createLogger(options: LogOptions): Logger {
   return pino(settings, options.destination ?? new LogOutput(standardOutput));
 }
 
-/** Resolves when all buffered lines of `log` are written, after half a second at most. Call it before the process ends. */
-export async function flushLog(log: Logger): Promise<void> {
-  const output = outputOf(log);
+/** Resolves when all buffered lines of `logger` are written, after half a second at most. Call it before the process ends. */
+export async function flushLog(logger: Logger): Promise<void> {
+  const output: unknown = Reflect.get(logger, pino.symbols.streamSym);
   if (output instanceof LogOutput) await output.end();
-}
-
-/**
- * Returns the stream to which `log` writes, for code that logs so many lines that pino is too slow. It must write complete lines in the
- * format of `createLogger`.
- */
-export function outputOf(log: Logger): DestinationStream {
-  // The symbol is documented by pino but missing in its types.
-  return (log as unknown as { readonly [pino.symbols.streamSym]: DestinationStream })[pino.symbols.streamSym];
 }
 
 /** Longest path to log. */
