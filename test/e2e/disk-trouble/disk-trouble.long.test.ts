@@ -71,7 +71,7 @@ describe('a node whose disk', () => {
     const wrapper = inNamespace(`mount -t tmpfs -o size=${diskBytes} none "$1"`);
     const { family: voters, nodes, client } = await startQueueNodes(own, { wrapper });
     const caller = { identity: { subject: 'worker', scopes } };
-    const inspect = () => client.queues.inspect(caller, 'jobs', { limit: 1 });
+    const inspect = () => client.call(caller, 'inspectGroup', { group: 'jobs', limit: 1 });
     const { owner } = await until('the group has an owner', inspect);
     const number = names.indexOf(owner) + 1;
     const [full, other] = [nodes[number - 1], nodes[number % 3]];
@@ -80,7 +80,7 @@ describe('a node whose disk', () => {
     await other.api.publish({ messages: messages(1, 'ballast') });
     await until('the node knows', async () => /free space/.test((await unready(full)) ?? ''));
     await other.api.publish({ messages: [{ topic: 'jobs', body: 'later' }] });
-    const lease = async () => (await client.queues.lease(caller, 'jobs', { waitMs: 1_000 })).jobs[0];
+    const lease = async () => (await client.call(caller, 'lease', { group: 'jobs', waitMs: 1_000 })).jobs[0];
     assert.equal((await until('another voter delivers', lease)).message.body, 'later');
     assert.notEqual((await inspect()).owner, owner);
   });

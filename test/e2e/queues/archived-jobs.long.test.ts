@@ -19,7 +19,11 @@ test('while the archive is down, a new group gets its newer jobs, and later the 
   const [{ api }] = nodes;
   const publish = (topic, count, body) => api.publish({ messages: Array(count).fill({ topic, body }) });
   const next = (what) =>
-    until(what, async () => (await client.queues.lease(caller, 'jobs', { count: 1, waitMs: 1_000 })).jobs[0], 60_000);
+    until(
+      what,
+      async () => (await client.call(caller, 'lease', { group: 'jobs', count: 1, waitMs: 1_000 })).jobs[0],
+      60_000,
+    );
   await publish('jobs', 10, 'old'.repeat(100));
   for (let i = 0; i < 7; i++) await publish('other', 100, 'other'.repeat(100));
   await until('bodies were removed', async () =>

@@ -16,7 +16,7 @@ test('an owner that adopts the other branch of a forked log delivers the jobs in
   const { dataDir, family, nodes, client } = await startQueueNodes(resources, { environment });
   const [owner, writer, keeper] = nodes;
   const publish = (node, ...bodies) => node.api.publish({ messages: bodies.map((body) => ({ topic: 'jobs', body })) });
-  const lease = async (waitMs) => (await client.queues.lease(caller, 'jobs', { count: 10, waitMs })).jobs;
+  const lease = async (waitMs) => (await client.call(caller, 'lease', { group: 'jobs', count: 10, waitMs })).jobs;
   const bodiesOf = (jobs) => jobs.map(({ message }) => message.body);
   const [folder, backup] = [join(dataDir, 'node-2'), join(dataDir, 'backup')];
   await publish(writer, 'common');
@@ -38,10 +38,12 @@ test('an owner that adopts the other branch of a forked log delivers the jobs in
   await writeBranch(await family.start(1), 'rejected');
   await family.start(3);
 
-  const { jobs } = await until('a job comes', () => client.queues.lease(caller, 'jobs', { count: 1, waitMs: 20_000 }));
+  const { jobs } = await until('a job comes', () =>
+    client.call(caller, 'lease', { group: 'jobs', count: 1, waitMs: 20_000 }),
+  );
   assert.deepEqual(bodiesOf(jobs), ['common']);
   await until('it has adopted the other branch', async () => {
-    const { origins } = await client.repair(caller, 'node-1', { adopt: 'node-3', dryRun: false });
+    const { origins } = await client.callAt(caller, 'node-1', 'repair', { adopt: 'node-3', dryRun: false });
     return origins.some(({ state }) => state === 'adopted');
   });
   assert.deepEqual(bodiesOf(await lease(5_000)), ['adopted', 'adopted too']);

@@ -11,15 +11,17 @@ const caller = { identity: { subject: 'worker', scopes } };
 test('a busy worker settles its jobs at the next owner while the last one hangs', async () => {
   await using resources = new AsyncDisposableStack();
   const { nodes, client } = await startQueueNodes(resources);
-  const { queues } = client;
   await client.publish(caller, { messages: ['a', 'b'].map((body) => ({ topic: 'jobs', body })), acks: 3 });
-  const job = await until('a job comes', async () => (await queues.lease(caller, 'jobs', { waitMs: 20_000 })).jobs[0]);
-  const { owner } = await queues.inspect(caller, 'jobs', { limit: 1 });
+  const job = await until(
+    'a job comes',
+    async () => (await client.call(caller, 'lease', { group: 'jobs', waitMs: 20_000 })).jobs[0],
+  );
+  const { owner } = await client.call(caller, 'inspectGroup', { group: 'jobs', limit: 1 });
   const { pid } = nodes[names.indexOf(owner)];
   await pauseProcess(pid);
   resources.defer(() => void process.kill(pid, 'SIGCONT'));
 
   const settlements = [{ receipt: job.receipt, outcome: 'done' }];
-  const { results, jobs } = await queues.work(caller, 'jobs', { settlements });
+  const { results, jobs } = await client.call(caller, 'work', { group: 'jobs', settlements });
   assert.deepEqual([results, jobs.map(({ message }) => message.body)], [['settled'], ['b']]);
 });

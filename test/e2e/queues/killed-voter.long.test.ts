@@ -11,17 +11,18 @@ test('the only voter has the same head after a kill, and does not repeat the job
   await using resources = new AsyncDisposableStack();
   const environment = { GRAPEVINE_NODE__SEEDS: '[]', GRAPEVINE_NODE__QUEUES__VOTERS: '["node-1"]' };
   const { family, nodes, client } = await startQueueNodes(resources, { environment }, [1]);
-  const { queues } = client;
   let [node] = nodes;
   for (let round = 0; round < 2; round++) {
     await until('it accepts a job', () => client.publish(caller, { messages: [{ topic: 'jobs', body: `${round}` }] }));
-    const { jobs } = await until('it delivers', () => queues.lease(caller, 'jobs', { count: 10, waitMs: 20_000 }));
+    const { jobs } = await until('it delivers', () =>
+      client.call(caller, 'lease', { group: 'jobs', count: 10, waitMs: 20_000 }),
+    );
     assert.deepEqual(
       jobs.map(({ message }) => message.body),
       [`${round}`],
     );
     const settlements = jobs.map(({ receipt }) => ({ outcome: 'done', receipt }));
-    assert.deepEqual((await queues.settle(caller, 'jobs', { settlements })).results, ['settled']);
+    assert.deepEqual((await client.call(caller, 'settle', { group: 'jobs', settlements })).results, ['settled']);
     const [head] = JSON.parse((await node.api.raw('/v1/heads')).text).heads;
     await node.end('SIGKILL');
     const { origins, problems } = await fsck(family.folder(1));
@@ -33,6 +34,8 @@ test('the only voter has the same head after a kill, and does not repeat the job
     await node.end('SIGKILL');
     node = await family.start(1);
   }
-  const { unsettled } = await until('it owns the group', () => queues.inspect(caller, 'jobs', { limit: 10 }));
+  const { unsettled } = await until('it owns the group', () =>
+    client.call(caller, 'inspectGroup', { group: 'jobs', limit: 10 }),
+  );
   assert.deepEqual(unsettled, []);
 });

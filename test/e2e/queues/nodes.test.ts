@@ -27,14 +27,14 @@ describe('work queues', () => {
   }
 
   async function lease(group: string, count = 10, waitMs = 20_000): Promise<Job[]> {
-    return (await cluster.client.queues.lease(caller, group, { count, waitMs })).jobs;
+    return (await cluster.client.call(caller, 'lease', { group, count, waitMs })).jobs;
   }
 
   const bodiesOf = (jobs: readonly Job[]): string[] => jobs.map(({ message }) => message.body);
   const settle = async (group: string, jobs: readonly Job[], outcome: object = { outcome: 'done' }) => {
     const settlements = jobs.map(({ receipt }) => ({ outcome: 'done', ...outcome, receipt }) as const);
     // On a busy machine, a majority of the voters may need longer than one request waits.
-    const confirmed = () => cluster.client.queues.settle(caller, group, { settlements });
+    const confirmed = () => cluster.client.call(caller, 'settle', { group, settlements });
     return (await until('a majority of the voters confirms', confirmed)).results;
   };
 
@@ -68,7 +68,7 @@ describe('work queues', () => {
     assert.deepEqual(bodiesOf(jobs), ['hello']);
     await publish('mail', 'goodbye');
     const settlements = jobs.map(({ receipt }) => ({ outcome: 'done', receipt }) as const);
-    const next = await cluster.client.queues.work(caller, 'mail', { settlements, waitMs: 20_000 });
+    const next = await cluster.client.call(caller, 'work', { group: 'mail', settlements, waitMs: 20_000 });
     assert.deepEqual([next.results, bodiesOf(next.jobs)], [['settled'], ['goodbye']]);
     await settle('mail', next.jobs);
   });
@@ -78,7 +78,7 @@ describe('work queues', () => {
     const [first] = await lease('refunds');
     assert.ok(first !== undefined);
     await settle('refunds', [first], { outcome: 'retry', reason: 'busy', delayMs: 0 });
-    const { unsettled } = await cluster.client.queues.inspect(caller, 'refunds', { limit: 1 });
+    const { unsettled } = await cluster.client.call(caller, 'inspectGroup', { group: 'refunds', limit: 1 });
     assert.deepEqual(
       unsettled.map(({ why, attempts, reason }) => ({ why, attempts, reason })),
       [{ why: 'no-worker', attempts: 1, reason: 'busy' }],
@@ -104,7 +104,7 @@ describe('work queues', () => {
 
   it('deliver the messages of one key in order, and say why others wait', async () => {
     const { client } = cluster;
-    await client.queues.define(caller, 'audit', { topics: ['orders/eu', 'orders/us'], isOrdered: true });
+    await client.call(caller, 'defineGroup', { group: 'audit', topics: ['orders/eu', 'orders/us'], isOrdered: true });
     const messages = [
       { topic: 'orders/eu', body: '1', key: 'k' },
       { topic: 'orders/eu', body: '2', key: 'k' },
@@ -113,7 +113,7 @@ describe('work queues', () => {
     const { results } = await client.publish(caller, { messages });
     const jobs = await lease('audit');
     assert.deepEqual(bodiesOf(jobs), ['1']);
-    const { unsettled, inFlight, topics } = await client.queues.inspect(caller, 'audit', { limit: 10 });
+    const { unsettled, inFlight, topics } = await client.call(caller, 'inspectGroup', { group: 'audit', limit: 10 });
     assert.deepEqual([inFlight, topics], [1, ['orders/eu', 'orders/us']]);
     assert.deepEqual(
       unsettled.map(({ why, behind }) => ({ why, behind })),
@@ -125,36 +125,41 @@ describe('work queues', () => {
     );
     await settle('audit', jobs);
     assert.deepEqual(bodiesOf(await lease('audit')), ['2']);
-    await assert.rejects(client.queues.define(caller, 'audit', { topics: ['orders/eu'] }), { code: 'GROUP_IN_USE' });
+    await assert.rejects(client.call(caller, 'defineGroup', { group: 'audit', topics: ['orders/eu'] }), {
+      code: 'GROUP_IN_USE',
+    });
   });
 
   it('report what there is to do, can be paused, and repeat what was published since a time', async () => {
-    const { queues } = cluster.client;
+    const { client } = cluster;
     const fromMs = Date.now();
     await publish('reports', 'a', 'b', 'c');
     const [first, second] = await lease('reports', 2);
     assert.ok(first !== undefined && second !== undefined);
     await settle('reports', [first]);
     await settle('reports', [second], { outcome: 'reject' });
-    await queues.define(caller, 'reports', { isPaused: true });
+    await client.call(caller, 'defineGroup', { group: 'reports', isPaused: true });
     assert.deepEqual(await lease('reports', 1, 0), []);
-    const { unsettled, oldestMs, ...report } = await queues.inspect(caller, 'reports', { limit: 1 });
+    const { unsettled, oldestMs, ...report } = await client.call(caller, 'inspectGroup', {
+      group: 'reports',
+      limit: 1,
+    });
     assert.deepEqual(
-      [report.isPaused, report.depth, report.deadLetters, report.inFlight, report.next],
+      [report.paused, report.depth, report.deadLetters, report.inFlight, report.next],
       [true, 1, 1, 0, null],
     );
     assert.deepEqual([unsettled[0]?.why, unsettled[0]?.publishedMs], ['paused', oldestMs]);
-    await queues.replay(caller, 'reports', { fromMs });
-    const page = await queues.inspect(caller, 'reports', { limit: 2 });
+    await client.call(caller, 'replayGroup', { group: 'reports', fromMs });
+    const page = await client.call(caller, 'inspectGroup', { group: 'reports', limit: 2 });
     assert.equal(page.depth, 3);
-    const rest = await queues.inspect(caller, 'reports', { limit: 2, after: page.next ?? '' });
+    const rest = await client.call(caller, 'inspectGroup', { group: 'reports', limit: 2, after: page.next ?? '' });
     assert.deepEqual([page.unsettled.length, rest.unsettled.length, rest.next], [2, 1, null]);
-    await queues.define(caller, 'reports', { isPaused: false });
+    await client.call(caller, 'defineGroup', { group: 'reports', isPaused: false });
     assert.deepEqual(bodiesOf(await lease('reports')), ['a', 'b', 'c']);
     // Any node responds, and some learn of the group later.
     const visible = callerWith(['queues:work:reports', 'messages:read:reports']);
     const { groups } = await until('the group is listed', async () => {
-      const list = await queues.list(visible, { limit: 10 });
+      const list = await client.call(visible, 'listGroups', { limit: 10 });
       return list.groups[0]?.depth === 3 && list;
     });
     assert.deepEqual(
@@ -164,7 +169,7 @@ describe('work queues', () => {
   });
 
   it('end when their group is removed, and begin again when it is defined', async () => {
-    const { queues } = cluster.client;
+    const { client } = cluster;
     await publish('old', 'a', 'b');
     const [done] = await lease('old', 1);
     assert.ok(done !== undefined);
@@ -173,11 +178,11 @@ describe('work queues', () => {
       lease('old', 10).then(() => lease('old', 10)),
       { code: 'NO_GROUP' },
     );
-    await queues.remove(caller, 'old');
+    await client.call(caller, 'removeGroup', { group: 'old' });
     await waiting;
-    await assert.rejects(queues.inspect(caller, 'old', { limit: 1 }), { code: 'NO_GROUP' });
-    await assert.rejects(queues.remove(caller, 'typo'), { code: 'NO_GROUP' });
-    await queues.define(caller, 'old', {});
+    await assert.rejects(client.call(caller, 'inspectGroup', { group: 'old', limit: 1 }), { code: 'NO_GROUP' });
+    await assert.rejects(client.call(caller, 'removeGroup', { group: 'typo' }), { code: 'NO_GROUP' });
+    await client.call(caller, 'defineGroup', { group: 'old' });
     assert.deepEqual(bodiesOf(await lease('old')), ['a', 'b']);
   });
 
@@ -185,7 +190,7 @@ describe('work queues', () => {
     it(`repeat a job until the next message with its key, not the copy of a failed run (ordered: ${isOrdered})`, async () => {
       const { client } = cluster;
       const topic = `reports-${isOrdered}`;
-      await client.queues.define(caller, topic, { isOrdered });
+      await client.call(caller, 'defineGroup', { group: topic, isOrdered });
       const headers = { 'grapevine-cron': '* * * * * *' };
       await client.publish(caller, { messages: [{ topic, key: 'daily', body: 'report', headers }] });
       const runOf = (job: Job) => job.message.headers['grapevine-run-at'];
@@ -208,7 +213,7 @@ describe('work queues', () => {
       await workUntil(({ message }) => message.body === '');
       await until('it has ended', async () => {
         await lease(topic, 1, 100);
-        return (await client.queues.inspect(caller, topic, { limit: 1 })).depth === 0;
+        return (await client.call(caller, 'inspectGroup', { group: topic, limit: 1 })).depth === 0;
       });
     });
   }
@@ -216,7 +221,7 @@ describe('work queues', () => {
   it('keep the repeated jobs of two groups apart, although they have one topic and key', async () => {
     const { client } = cluster;
     const groups = ['mail-digest', 'push-digest'];
-    for (const group of groups) await client.queues.define(caller, group, { topics: ['digests'] });
+    for (const group of groups) await client.call(caller, 'defineGroup', { group, topics: ['digests'] });
     const messages = groups.map((group) => {
       const headers = { 'grapevine-cron': '* * * * * *', 'grapevine-group': group };
       return { topic: 'digests', key: 'ada', body: group, headers };
@@ -228,9 +233,9 @@ describe('work queues', () => {
   it('end a repeated job as soon as it is replaced, not at its next run', async () => {
     const { client } = cluster;
     const yearly = { topic: 'yearly', key: 'taxes', headers: { 'grapevine-cron': '0 0 29 2 *' } };
-    const waiting = async () => (await client.queues.inspect(caller, 'yearly', { limit: 10 })).unsettled;
+    const waiting = async () => (await client.call(caller, 'inspectGroup', { group: 'yearly', limit: 10 })).unsettled;
     const isOnly = async (id) => (await waiting()).map((message) => message.id).join() === id;
-    await client.queues.define(caller, 'yearly', {});
+    await client.call(caller, 'defineGroup', { group: 'yearly' });
     // The owner finds the first two together, and has the second in memory when the third arrives.
     for (const bodies of [['first', 'second'], ['third']]) {
       const { results } = await client.publish(caller, { messages: bodies.map((body) => ({ ...yearly, body })) });
@@ -266,19 +271,19 @@ describe('work queues', () => {
 
   it('deliver the next message of a key when the one that it waits for is erased', async () => {
     const { client } = cluster;
-    await client.queues.define(caller, 'steps', { isOrdered: true });
+    await client.call(caller, 'defineGroup', { group: 'steps', isOrdered: true });
     const messages = ['bad', 'good'].map((body) => ({ topic: 'steps', key: 'ada', body }));
     await client.publish(caller, { messages });
     const jobs = await lease('steps');
     await settle('steps', jobs, { outcome: 'retry', reason: 'bad', delayMs: 3_600_000 });
     await until('it is erased', () => client.erase(caller, { ids: [jobs[0].message.id] }));
     assert.deepEqual(bodiesOf(await lease('steps')), ['good']);
-    assert.equal((await client.queues.inspect(caller, 'steps', { limit: 1 })).retrying, 0);
+    assert.equal((await client.call(caller, 'inspectGroup', { group: 'steps', limit: 1 })).retrying, 0);
   });
 
   it('deliver the next message of a key when a delayed one is erased before the owner has read it', async () => {
     const { client } = cluster;
-    await client.queues.define(caller, 'reminders', { isOrdered: true });
+    await client.call(caller, 'defineGroup', { group: 'reminders', isOrdered: true });
     await publish('reminders', 'other');
     await settle('reminders', await lease('reminders'));
     const headers = { 'grapevine-delay-ms': '3600000' };
@@ -293,7 +298,9 @@ describe('work queues', () => {
     await publish('drafts', 'x');
     const jobs = await lease('drafts');
     const lists = () =>
-      Promise.all(cluster.nodes.map(async () => (await cluster.client.queues.list(caller, { limit: 100 })).groups));
+      Promise.all(
+        cluster.nodes.map(async () => (await cluster.client.call(caller, 'listGroups', { limit: 100 })).groups),
+      );
     const isListed = async () => (await lists()).map((groups) => groups.some(({ group }) => group === 'drafts'));
     for (let i = 0; i < 10; i++) assert.deepEqual(await isListed(), [false, false, false]);
     await settle('drafts', jobs);
@@ -301,7 +308,7 @@ describe('work queues', () => {
   });
 
   it('cannot read their own dead letters, which would fail again without end', async () => {
-    await assert.rejects(cluster.client.queues.define(caller, 'loop', { topics: ['loop', 'loop.dead'] }), {
+    await assert.rejects(cluster.client.call(caller, 'defineGroup', { group: 'loop', topics: ['loop', 'loop.dead'] }), {
       code: 'INVALID_ARGUMENT',
       message: 'topics: a group cannot read its own dead letters, loop.dead.',
     });
@@ -309,7 +316,7 @@ describe('work queues', () => {
 
   it('are closed to callers without the permissions', async () => {
     const attempt = (granted: readonly GrantedScope[]) =>
-      cluster.client.queues.lease(callerWith(granted), 'invoices', { waitMs: 0 });
+      cluster.client.call(callerWith(granted), 'lease', { group: 'invoices', waitMs: 0 });
     await assert.rejects(attempt(['messages:read']), { code: 'FORBIDDEN' });
     await assert.rejects(attempt(['queues:work:mail', 'messages:read']), { code: 'FORBIDDEN' });
     await assert.rejects(attempt(['queues:work', 'messages:read:mail']), { code: 'FORBIDDEN' });
@@ -317,34 +324,40 @@ describe('work queues', () => {
   });
 
   it('let a caller define its group on a topic that it may read, also after a removal', async () => {
-    const { queues } = cluster.client;
+    const { client } = cluster;
     const printer = callerWith(['queues:work:printer', 'messages:read:tickets']);
-    await assert.rejects(queues.define(printer, 'printer', {}), { code: 'FORBIDDEN' });
-    await queues.define(printer, 'printer', { topics: ['tickets'] });
-    await queues.remove(printer, 'printer');
-    const attempt = () => queues.lease(printer, 'printer', { waitMs: 0 }).catch(({ code }) => code === 'NO_GROUP');
+    await assert.rejects(client.call(printer, 'defineGroup', { group: 'printer' }), { code: 'FORBIDDEN' });
+    await client.call(printer, 'defineGroup', { group: 'printer', topics: ['tickets'] });
+    await client.call(printer, 'removeGroup', { group: 'printer' });
+    const attempt = () =>
+      client.call(printer, 'lease', { group: 'printer', waitMs: 0 }).catch(({ code }) => code === 'NO_GROUP');
     await until('its workers learn of the removal', attempt);
-    await assert.rejects(queues.define(printer, 'printer', {}), { code: 'FORBIDDEN' });
-    await queues.define(printer, 'printer', { topics: ['tickets'] });
-    await queues.define(caller, 'printer', { topics: ['salaries'] });
-    await assert.rejects(queues.define(printer, 'printer', { topics: ['tickets'] }), { code: 'FORBIDDEN' });
+    await assert.rejects(client.call(printer, 'defineGroup', { group: 'printer' }), { code: 'FORBIDDEN' });
+    await client.call(printer, 'defineGroup', { group: 'printer', topics: ['tickets'] });
+    await client.call(caller, 'defineGroup', { group: 'printer', topics: ['salaries'] });
+    await assert.rejects(client.call(printer, 'defineGroup', { group: 'printer', topics: ['tickets'] }), {
+      code: 'FORBIDDEN',
+    });
   });
 
   it('reject invalid requests', async () => {
-    const { queues } = cluster.client;
+    const { client } = cluster;
     const invalid = { code: 'INVALID_ARGUMENT' };
-    await assert.rejects(queues.lease(caller, '.grapevine/queues', {}), invalid);
-    await assert.rejects(queues.lease(caller, 'invoices', { count: 0 }), invalid);
-    await assert.rejects(queues.extend(caller, 'invoices', ['abc']), invalid);
-    await assert.rejects(queues.define(caller, 'invoices', { topics: [] }), invalid);
-    await assert.rejects(queues.define(caller, 'spy', { topics: ['.grapevine/erasures'] }), invalid);
+    await assert.rejects(client.call(caller, 'lease', { group: '.grapevine/queues' }), invalid);
+    await assert.rejects(client.call(caller, 'lease', { group: 'invoices', count: 0 }), invalid);
+    await assert.rejects(client.call(caller, 'extend', { group: 'invoices', receipts: ['abc'] }), invalid);
+    await assert.rejects(client.call(caller, 'defineGroup', { group: 'invoices', topics: [] }), invalid);
+    await assert.rejects(
+      client.call(caller, 'defineGroup', { group: 'spy', topics: ['.grapevine/erasures'] }),
+      invalid,
+    );
   });
 
   it('move to another node when their owner stops, and workers keep their jobs', async () => {
     const { client, nodes, family } = cluster;
     await publish('letters', 'in progress', 'open');
     const jobs = await lease('letters', 1);
-    const { owner } = await client.queues.inspect(caller, 'letters', { limit: 1 });
+    const { owner } = await client.call(caller, 'inspectGroup', { group: 'letters', limit: 1 });
     const number = names.indexOf(owner) + 1;
     assert.equal(await nodes[number - 1]?.end('SIGTERM'), 0);
     assert.deepEqual(bodiesOf(await lease('letters')), ['open'], 'the other job is not repeated');
@@ -359,18 +372,18 @@ describe('work queues', () => {
     const [open, done] = await lease('parcels');
     assert.ok(done !== undefined && open !== undefined);
     assert.deepEqual(await settle('parcels', [done]), ['settled']);
-    const { owner } = await client.queues.inspect(caller, 'parcels', { limit: 1 });
+    const { owner } = await client.call(caller, 'inspectGroup', { group: 'parcels', limit: 1 });
     await nodes[names.indexOf(owner)]?.end('SIGKILL');
     assert.deepEqual(bodiesOf(await lease('parcels')), ['open']);
-    const next = await client.queues.inspect(caller, 'parcels', { limit: 1 });
+    const next = await client.call(caller, 'inspectGroup', { group: 'parcels', limit: 1 });
     assert.notEqual(next.owner, owner);
-    const { groups } = await client.queues.list(caller, { limit: 100 });
+    const { groups } = await client.call(caller, 'listGroups', { limit: 100 });
     const ofLast = groups.find((one) => one.owner !== null && ![owner, next.owner].includes(one.owner))?.group ?? '';
     await nodes[names.indexOf(next.owner)]?.end('SIGKILL');
-    await assert.rejects(client.queues.lease({ ...caller }, 'parcels', { waitMs: 0 }), { code: 'NO_QUORUM' });
+    await assert.rejects(client.call({ ...caller }, 'lease', { group: 'parcels', waitMs: 0 }), { code: 'NO_QUORUM' });
     // The last node still owns this group, but cannot deliver its messages.
-    await assert.rejects(client.queues.inspect(caller, ofLast, { limit: 1 }), { code: 'NO_QUORUM' });
-    const now = await client.queues.list(caller, { limit: 100 });
+    await assert.rejects(client.call(caller, 'inspectGroup', { group: ofLast, limit: 1 }), { code: 'NO_QUORUM' });
+    const now = await client.call(caller, 'listGroups', { limit: 100 });
     assert.deepEqual([...new Set(now.groups.map((one) => one.owner))], [null]);
     await publish('parcels', 'accepted all the same');
   });

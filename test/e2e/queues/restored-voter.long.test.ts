@@ -11,16 +11,15 @@ const caller = { identity: { subject: 'worker', scopes } };
 test('a voter that was restored from a backup does not help to repeat settled jobs, and errors name it', async () => {
   await using resources = new AsyncDisposableStack();
   const { dataDir, family, nodes, client } = await startQueueNodes(resources);
-  const { queues } = client;
   const publish = (body, acks) => client.publish(caller, { messages: [{ topic: 'jobs', body }], acks });
-  const lease = async (waitMs) => (await queues.lease(caller, 'jobs', { count: 10, waitMs })).jobs;
+  const lease = async (waitMs) => (await client.call(caller, 'lease', { group: 'jobs', count: 10, waitMs })).jobs;
   const stop = (number, signal) => nodes[number - 1].end(signal);
   const start = async (number) => {
     nodes[number - 1] = await family.start(number);
   };
   await publish('once', 3);
   const jobs = await until('the job is leased', () => lease(20_000));
-  const owner = names.indexOf((await queues.inspect(caller, 'jobs', { limit: 1 })).owner) + 1;
+  const owner = names.indexOf((await client.call(caller, 'inspectGroup', { group: 'jobs', limit: 1 })).owner) + 1;
   const [behind, restored] = [1, 2, 3].filter((number) => number !== owner);
   const [folder, backup] = [join(dataDir, `node-${restored}`), join(dataDir, 'backup')];
   await until('it votes', async () => (await readFile(join(folder, 'queue-votes'), 'utf8')) !== 'lost\n');
@@ -29,7 +28,9 @@ test('a voter that was restored from a backup does not help to repeat settled jo
   await start(restored);
   await stop(behind, 'SIGKILL');
   const settlements = jobs.map(({ receipt }) => ({ outcome: 'done', receipt }));
-  const { results } = await until('it is confirmed', () => queues.settle(caller, 'jobs', { settlements }));
+  const { results } = await until('it is confirmed', () =>
+    client.call(caller, 'settle', { group: 'jobs', settlements }),
+  );
   assert.deepEqual(results, ['settled']);
 
   await Promise.all([stop(owner, 'SIGKILL'), stop(restored, 'SIGKILL')]);

@@ -9,7 +9,8 @@ const caller = { identity: { subject: 'worker', scopes } };
 test('a node that has missed the definition of a group does not erase its jobs', async () => {
   await using resources = new AsyncDisposableStack();
   const { family, nodes, client } = await startQueueNodes(resources);
-  const define = (group) => until('it is defined', () => client.queues.define(caller, group, {}).then(() => true));
+  const define = (group) =>
+    until('it is defined', () => client.call(caller, 'defineGroup', { group }).then(() => true));
   const bodiesIn = async (node, topic) => (await node.api.topic(topic)).map(({ body }) => body);
   await define('earlier');
   const messages = ['jobs', 'news'].flatMap((topic) => ['old', 'new'].map((body) => ({ topic, key: 'k', body })));
