@@ -67,7 +67,7 @@ test('a publish is one trace from the gateway to the commit, below what the clie
     'gateway: POST mobile-topic',
     'bff-mobile: POST /topics/:topic/messages',
     'bff-mobile: call a node',
-    'node-1: POST /v1/messages',
+    'node-1: POST /v1/publishes',
     'node-1: publish',
   ]);
   const log = await until('the access log has it', async () => {
