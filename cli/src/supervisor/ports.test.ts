@@ -3,6 +3,7 @@ import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { test } from 'node:test';
+import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
 import { requireFreePorts } from './ports.ts';
 
 test('the error for a taken TCP port names the port, its use and the flag', async () => {
@@ -20,9 +21,9 @@ test('the error for a taken TCP port names the port, its use and the flag', asyn
 });
 
 test('a taken UDP port is found although the TCP port is free', async () => {
-  const socket = createSocket('udp4').bind(0, '127.0.0.1');
+  const port = await lastingPort();
+  const socket = createSocket('udp4').bind(port, '127.0.0.1');
   await once(socket, 'listening');
-  const { port } = socket.address();
   try {
     await requireFreePorts([{ protocol: 'tcp', host: '127.0.0.1', port, use: 'node-1' }]);
     await assert.rejects(
