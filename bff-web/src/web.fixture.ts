@@ -21,7 +21,7 @@ import { graphqlPath } from './yoga.ts';
 const edgeKeys = fixedKey(new Uint8Array(32).fill(1));
 const nodeKeys = fixedKey(new Uint8Array(32).fill(2));
 
-export interface GraphAnswer {
+export interface GraphResponse {
   readonly status: number;
   readonly headers: Headers;
   readonly data: Record<string, unknown> | null | undefined;
@@ -44,7 +44,7 @@ export interface WebUnderTest {
   /** Lines that the service logged, parsed. */
   readonly logged: readonly Record<string, unknown>[];
   /** Executes a document as `identity`, by default with all scopes. */
-  graph(query: string, variables?: Record<string, unknown>, identity?: Partial<Identity>): Promise<GraphAnswer>;
+  graph(query: string, variables?: Record<string, unknown>, identity?: Partial<Identity>): Promise<GraphResponse>;
   /** Sends a request to the GraphQL URL. It has no identity unless `headers` contain one. */
   request(init: RequestInit & { readonly query?: string }): Promise<Response>;
   /** Returns an identity header like that of the gateway. */
@@ -104,7 +104,7 @@ export async function startWeb(
       const accept = 'application/graphql-response+json';
       const headers = { 'content-type': 'application/json', accept, ...identity(who) };
       const response = await request({ method: 'POST', headers, body: JSON.stringify({ query, variables }) });
-      const { data, errors = [] } = (await response.json()) as Partial<GraphAnswer>;
+      const { data, errors = [] } = (await response.json()) as Partial<GraphResponse>;
       return { status: response.status, headers: response.headers, data, errors };
     },
     async stop() {

@@ -49,7 +49,7 @@ export function gatewayFigures(
     return found === null ? null : found * 1_000;
   };
   const looked = grown(cacheRequests);
-  const answered = [...hits].reduce((sum, verdict) => sum + grown(cacheRequests, 'verdict', verdict), 0);
+  const served = [...hits].reduce((sum, verdict) => sum + grown(cacheRequests, 'verdict', verdict), 0);
   return {
     requests: requestRates(pairs, seconds),
     p50Ms: inMs(0.5),
@@ -58,7 +58,7 @@ export function gatewayFigures(
     breakers: breakersOf(pairs),
     limitedPerSecond: grown('grapevine_gateway_rate_limited_total') / seconds,
     shedPerSecond: grown('grapevine_gateway_shed_total') / seconds,
-    cacheHitShare: looked === 0 ? null : answered / looked,
+    cacheHitShare: looked === 0 ? null : served / looked,
   };
 }
 

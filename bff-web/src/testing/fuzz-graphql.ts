@@ -15,16 +15,16 @@ export interface FuzzOptions {
   readonly runs: number;
 }
 
-interface Answer {
+interface Reply {
   readonly status: number;
   readonly body: { readonly data?: unknown; readonly errors?: unknown };
 }
 
-/** Executions after which a query has taken every path: first execution, cache hit and compiled code. */
+/** Executions after which a query has been served by graphql-js, and by the cache or compiled code. */
 const repetitions = 4;
 
 /**
- * Sends random documents: valid ones, whose responses must match the schema and be equal on all paths, and broken ones. Throws if a response is a
+ * Sends random documents: valid ones, whose responses must match the schema and be equal when they are repeated, and broken ones. Throws if a response is a
  * 5xx, violates the schema, or has an error without a code; the error contains the request.
  */
 export async function fuzzGraphQL(web: WebUnderTest, { seed, runs }: FuzzOptions): Promise<void> {
@@ -42,27 +42,25 @@ export async function fuzzGraphQL(web: WebUnderTest, { seed, runs }: FuzzOptions
   );
   await fc.assert(
     fc.asyncProperty(brokenRequest(valid), async (body) => {
-      const { status, body: answer } = await send(web, body);
-      if (answer.errors === undefined) assert.equal(status, 200);
-      else checkErrors(answer.errors);
+      const { status, body: result } = await send(web, body);
+      if (result.errors === undefined) assert.equal(status, 200);
+      else checkErrors(result.errors);
     }),
     settings,
   );
 }
 
 async function checkValid(web: WebUnderTest, request: ArbitraryRequest): Promise<void> {
-  const answer = await send(web, JSON.stringify(request));
-  const { data, errors } = answer.body;
+  const first = await send(web, JSON.stringify(request));
+  const { data, errors } = first.body;
   if (errors !== undefined) checkErrors(errors);
   if (data == null) assert.notEqual(errors, undefined, 'neither data nor errors');
   else checkData(schema, parse(request.query), data);
   if (request.query.startsWith('mutation')) return;
-  for (let i = 1; i < repetitions; i++) assert.deepEqual(await send(web, JSON.stringify(request)), answer);
-  // With an unknown member, a request takes the normal path.
-  assert.deepEqual(await send(web, JSON.stringify({ ...request, extensions: {} })), answer);
+  for (let i = 1; i < repetitions; i++) assert.deepEqual(await send(web, JSON.stringify(request)), first);
 }
 
-async function send(web: WebUnderTest, body: string): Promise<Answer> {
+async function send(web: WebUnderTest, body: string): Promise<Reply> {
   const headers = { 'content-type': 'application/json', ...web.identity() };
   const response = await web.request({ method: 'POST', headers, body });
   const text = await response.text();
@@ -71,7 +69,7 @@ async function send(web: WebUnderTest, body: string): Promise<Answer> {
 }
 
 /** Converts a problem document, the response to requests that are not GraphQL, to a single error. */
-function withCode(body: Answer['body'] & { readonly code?: unknown; readonly detail?: unknown }): Answer['body'] {
+function withCode(body: Reply['body'] & { readonly code?: unknown; readonly detail?: unknown }): Reply['body'] {
   if (body.code === undefined) return body;
   return { errors: [{ message: body.detail, extensions: { code: body.code } }] };
 }

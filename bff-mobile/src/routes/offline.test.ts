@@ -1,0 +1,206 @@
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
+import { limits } from '@grapevine/shared/contracts/limits.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import type { z } from 'zod';
+import { type MobileUnderTest, post, startMobile, withScopes } from '../mobile.fixture.ts';
+import { outboxSchema } from './outbox.ts';
+import { syncSchema } from './sync.ts';
+import { messagePageSchema } from './topic-messages.ts';
+
+describe('sync', () => {
+  let mobile: MobileUnderTest;
+  before(async () => {
+    mobile = await startMobile();
+    for (let i = 0; i < 5; i++) await mobile.publish(i % 2 === 0 ? 'even' : 'odd/1', String(i));
+  });
+  after(() => mobile.stop());
+
+  async function sync(query: Record<string, string>) {
+    const response = await mobile.call(`/sync?${new URLSearchParams(query)}`);
+    const delta = syncSchema.strict().parse(await response.json());
+    assert.equal(response.headers.get('grapevine-consistency'), delta.token);
+    return delta;
+  }
+
+  test('returns every message once, in several pages, from any node', async () => {
+    const seen: string[] = [];
+    let delta = await sync({ limit: '2' });
+    for (;;) {
+      seen.push(...delta.items.map(({ body }) => body));
+      if (!delta.more) break;
+      delta = await sync({ limit: '2', since: delta.token });
+    }
+    assert.deepEqual(seen.sort(), ['0', '1', '2', '3', '4']);
+    assert.deepEqual((await sync({ since: delta.token })).items, []);
+    const { id } = await mobile.publish('even', 'new');
+    const fresh = await sync({ since: delta.token });
+    assert.deepEqual(
+      fresh.items.map((item) => item.id),
+      [id],
+    );
+  });
+
+  test('returns only the requested topics', async () => {
+    const { items } = await sync({ topics: 'odd/1,none' });
+    assert.deepEqual(items.map(({ body }) => body).sort(), ['1', '3']);
+  });
+
+  test('rejects invalid parameters', async () => {
+    const queries = [{ topics: 'a b' }, { topics: '' }, { topics: 'x,'.repeat(1_500) }, { since: '' }, { limit: '-1' }];
+    for (const query of [...queries, { since: 'A'.repeat(8_193) }]) {
+      const response = await mobile.call(`/sync?${new URLSearchParams(query)}`);
+      assert.equal(response.status, 400, JSON.stringify(query).slice(0, 50));
+    }
+    const response = await mobile.call('/sync?since=garbage');
+    assert.equal(((await response.json()) as { code: string }).code, 'INVALID_CURSOR');
+  });
+
+  test('with wait, an empty response is delayed until its topics have new messages', async () => {
+    const { token } = await sync({ limit: '100' });
+    const waiting = sync({ since: token, wait: '25', topics: 'even' });
+    const { token: passed } = await mobile.publish('odd/1', 'of no interest');
+    const { id } = await mobile.publish('even', 'news');
+    const delta = await waiting;
+    assert.deepEqual(
+      delta.items.map((item) => item.id),
+      [id],
+    );
+    assert.ok(passed !== token);
+  });
+
+  test('with wait, existing messages are returned immediately, and an empty response after the timeout', async () => {
+    assert.ok((await sync({ wait: '25', limit: '1' })).items.length === 1);
+    const { token } = await sync({ limit: '100' });
+    const nothing = await sync({ since: token, wait: '1' });
+    assert.deepEqual([nothing.items, nothing.more], [[], false]);
+  });
+
+  test('the wait ends when the client disconnects', async () => {
+    const { token } = await sync({ limit: '100' });
+    const gone = new AbortController();
+    const abandoned = mobile.call(`/sync?since=${token}&wait=25`, { signal: gone.signal });
+    const rejected = assert.rejects(abandoned);
+    gone.abort();
+    await rejected;
+    assert.equal((await mobile.call(`/sync?wait=26`)).status, 400);
+  });
+
+  test('newestPerKey leaves out messages without a key, and those that a newer one replaced', async () => {
+    for (const [key, body] of ['k1', 'l1', 'k2', 'l'].map((text) => [text[0], text.slice(1)])) {
+      await mobile.publish('states', body ?? '', { key });
+    }
+    await mobile.publish('states', 'no key');
+    const { items } = await sync({ topics: 'states', newestPerKey: 'true' });
+    assert.deepEqual(items.map(({ key, body }) => `${key}${body}`).sort(), ['k2', 'l']);
+    assert.equal((await sync({ topics: 'states', newestPerKey: 'false' })).items.length, 5);
+  });
+});
+
+describe('outbox', () => {
+  let mobile: MobileUnderTest;
+  before(async () => {
+    mobile = await startMobile();
+  });
+  after(() => mobile.stop());
+
+  const item = (idempotencyKey: string, body = idempotencyKey, topic = 'offline') => ({ topic, body, idempotencyKey });
+
+  async function deliver(items: readonly unknown[], query = ''): Promise<z.output<typeof outboxSchema>> {
+    const response = await mobile.call(`/outbox${query}`, post({ items }));
+    assert.equal(response.status, 200);
+    const answer = outboxSchema.parse(await response.json());
+    assert.equal(response.headers.get('grapevine-consistency'), answer.token ?? null);
+    assert.equal(answer.results.length, items.length);
+    return answer;
+  }
+
+  /** Returns `id duplicate?` or the error's code for each result. */
+  function gist({ results }: z.output<typeof outboxSchema>): (string | undefined)[] {
+    return results.map((result) => ('error' in result ? result.error.code : result.duplicate ? 'again' : 'new'));
+  }
+
+  async function bodiesIn(topic: string): Promise<string[]> {
+    const page = messagePageSchema.parse(await (await mobile.call(`/topics/${topic}/messages`)).json());
+    return page.items.map(({ body }) => body);
+  }
+
+  test('accepts all items in order, and stores no duplicates when they are sent again', async () => {
+    const items = ['1', '2', '3'].map((key) => item(key));
+    const first = await deliver(items);
+    assert.deepEqual(gist(first), ['new', 'new', 'new']);
+    const again = await deliver([...items, item('4')]);
+    assert.deepEqual(gist(again), ['again', 'again', 'again', 'new']);
+    const idOf = (result: (typeof first.results)[number] | undefined) =>
+      result !== undefined && 'id' in result ? result.id : '';
+    assert.deepEqual(again.results.slice(0, 3).map(idOf), first.results.map(idOf));
+    assert.deepEqual(
+      again.results.map(({ idempotencyKey }) => idempotencyKey),
+      ['1', '2', '3', '4'],
+    );
+    assert.deepEqual(await bodiesIn('offline'), ['1', '2', '3', '4']);
+  });
+
+  test('an invalid item does not affect the others, whether the BFF or a node rejects it', async () => {
+    const tooLarge = 'x'.repeat(limits.messageBodyBytes + 1);
+    const answer = await deliver([
+      item('a1', 'a1', 'mixed'),
+      { ...item('a2'), topic: 'no spaces' },
+      item('a3', tooLarge, 'mixed'),
+      { topic: 'mixed', body: 'a4' },
+      null,
+      item('a5', 'a5', 'mixed'),
+    ]);
+    assert.deepEqual(gist(answer), [
+      'new',
+      'INVALID_TOPIC',
+      'PAYLOAD_TOO_LARGE',
+      'INVALID_ARGUMENT',
+      'INVALID_ARGUMENT',
+      'new',
+    ]);
+    assert.deepEqual(
+      answer.results.map(({ idempotencyKey }) => idempotencyKey),
+      ['a1', 'a2', 'a3', undefined, undefined, 'a5'],
+    );
+    for (const result of answer.results) if ('error' in result) assert.equal(result.error.retryable, false);
+    assert.deepEqual(await bodiesIn('mixed'), ['a1', 'a5']);
+  });
+
+  test('an outbox of only invalid items gets results, but no token', async () => {
+    const answer = await deliver([{ topic: 'x' }]);
+    assert.deepEqual([gist(answer), answer.token], [['INVALID_ARGUMENT'], undefined]);
+  });
+
+  test('rejects a malformed request as a whole', async () => {
+    for (const body of [
+      {},
+      { items: [] },
+      { items: Array.from({ length: 101 }, () => item('k')) },
+      { items: 'x' },
+      [],
+    ]) {
+      const response = await mobile.call('/outbox', post(body));
+      assert.equal(response.status, 400, JSON.stringify(body).slice(0, 40));
+      assert.equal(((await response.json()) as { code: string }).code, 'INVALID_ARGUMENT');
+    }
+    const { headers } = withScopes(mobile, 'messages:read');
+    assert.equal(
+      (await mobile.call('/outbox', post({ items: [item('k')] }, headers as Record<string, string>))).status,
+      403,
+    );
+    const read = await mobile.call('/outbox');
+    assert.deepEqual([read.status, read.headers.get('allow')], [405, 'POST, OPTIONS']);
+  });
+
+  test('if the cluster accepts no messages, the whole request fails and can be retried without loss or reordering', async () => {
+    const items = ['b1', 'b2'].map((key) => item(key, key, 'later'));
+    const full = new GrapevineError('OVERLOADED', 'The queue is full.', { retryAfterSeconds: 1 });
+    for (const node of mobile.cluster.nodes) node.failure = full;
+    const refused = await mobile.call('/outbox', post({ items }));
+    assert.deepEqual([refused.status, refused.headers.get('retry-after')], [503, '1']);
+    for (const node of mobile.cluster.nodes) node.failure = undefined;
+    assert.deepEqual(gist(await deliver(items, '?acks=2&timeoutMs=1000')), ['new', 'new']);
+    assert.deepEqual(await bodiesIn('later'), ['b1', 'b2']);
+  });
+});
