@@ -8,7 +8,7 @@ import { requestIdOf } from '@grapevine/shared/http/problem-handler.ts';
 import { deadlineOf } from '@grapevine/shared/http/time-left.ts';
 import type { IdentityVerifier } from '@grapevine/shared/identity/identity.ts';
 import { verifyGateway } from '@grapevine/shared/identity/verify-gateway.ts';
-import { acceptedTypes, eventStream } from './accepted-types.ts';
+import { acceptedTypes } from './accepted-types.ts';
 import type { HttpTransport } from './graph-context.ts';
 import type { Yoga } from './yoga.ts';
 
@@ -20,8 +20,8 @@ export function serveGraphQL(yoga: Yoga, verifier: IdentityVerifier, clock: Cloc
     const identity = verifyGateway(verifier, request);
     request.identity = identity;
     const { resultType, hasStreams } = acceptedTypes(headers.accept);
-    // Yoga ignores weights, so it gets only the chosen types.
-    headers.accept = hasStreams && resultType !== eventStream ? `${resultType}, ${eventStream}` : resultType;
+    // Yoga ignores weights, so it gets only the chosen type.
+    headers.accept = resultType;
     const isHead = request.method === 'HEAD';
     // Yoga rejects HEAD. Node still omits the body of the response.
     if (isHead) request.method = 'GET';

@@ -1,6 +1,6 @@
 import type { ServerResponse } from 'node:http';
 import type { ExecutionResult } from 'graphql';
-import { isAsyncIterable, type Plugin } from 'graphql-yoga';
+import { getSSEProcessor, isAsyncIterable, type Plugin } from 'graphql-yoga';
 import { eventStream } from './accepted-types.ts';
 import type { GraphContext, HttpContext } from './graph-context.ts';
 import { presentResult, type ReportFor } from './graphql-errors.ts';
@@ -16,8 +16,9 @@ export function useHttpResults(
   slowReaderMs: number,
 ): Plugin<GraphContext, HttpContext> {
   return {
-    onResultProcess({ result, setResult, serverContext: { res, transport } }) {
+    onResultProcess({ result, setResult, setResultProcessor, serverContext: { res, transport } }) {
       if (Array.isArray(result)) return;
+      if (isAsyncIterable(result) || transport.resultType === eventStream) setResultProcessor(asEvents, eventStream);
       const report = reportFor(transport.caller.requestId);
       const present = (one: ExecutionResult): ExecutionResult => presentResult(one, transport.resultType, report);
       if (!isAsyncIterable(result)) return setResult(present(result));
@@ -27,13 +28,19 @@ export function useHttpResults(
       if (!res.closed) streams.add(res.once('close', () => streams.delete(res)));
       setResult(results);
     },
-    onResponse({ response: { headers } }) {
-      if (!headers.get('content-type')?.startsWith(eventStream)) return;
-      // Yoga sets `none` to prevent compression, but RFC 9110 has no such coding. `no-transform` has the same purpose.
-      headers.delete('content-encoding');
-      headers.set('cache-control', 'no-store, no-transform');
-      // Prevents buffering in nginx and other proxies.
-      headers.set('x-accel-buffering', 'no');
-    },
   };
 }
+
+const yogaEvents = getSSEProcessor();
+
+/** Sends results as an event stream that proxies neither buffer nor change. */
+const asEvents: typeof yogaEvents = async (result, fetchAPI, mediaType) => {
+  const response = await yogaEvents(result, fetchAPI, mediaType);
+  const { headers } = response;
+  // Yoga sets `none` to prevent compression, but RFC 9110 has no such coding. `no-transform` has the same purpose.
+  headers.delete('content-encoding');
+  headers.set('cache-control', 'no-store, no-transform');
+  // Prevents buffering in nginx and other proxies.
+  headers.set('x-accel-buffering', 'no');
+  return response;
+};

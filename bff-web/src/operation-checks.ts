@@ -1,19 +1,28 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { type Identity, requireScope } from '@grapevine/shared/identity/identity.ts';
-import { type ExecutionArgs, GraphQLError, getOperationAST, getVariableValues } from 'graphql';
-import type { Plugin } from 'graphql-yoga';
+import { type ExecutionArgs, type ExecutionResult, GraphQLError, getOperationAST, getVariableValues } from 'graphql';
+import { type GraphQLParams, isAsyncIterable, type Plugin } from 'graphql-yoga';
 import { eventStream, notAcceptable } from './accepted-types.ts';
 import type { GraphContext } from './graph-context.ts';
 import { graphQLErrorOf } from './graphql-errors.ts';
 import type { WebMetrics } from './metrics.ts';
 import { costOf, type PlannedOperation, rootFieldsOf, rulesOf } from './operation-cost.ts';
 
+export interface Cost {
+  readonly total: number;
+  readonly limit: number;
+}
+
+/** What the checks add to the context of a query or mutation that has passed them. */
+export interface CheckedContext {
+  readonly cost: Cost;
+}
+
 /**
  * Checks an operation before it is executed: the caller must have the scopes of all root fields, the cost must not exceed `maxCost`, and the
- * variables must be valid. Reports the cost, also to clients that request it with `{"cost": true}` in the request's `extensions`. If the
- * operation is rejected, the response contains only this error, so that it can have its own HTTP status.
+ * variables must be valid. If the operation is rejected, the response contains only this error, so that it can have its own HTTP status.
  */
-export function useOperationChecks(maxCost: number, metrics: WebMetrics): Plugin<GraphContext> {
+export function useOperationChecks(maxCost: number, metrics: WebMetrics): Plugin<GraphContext & CheckedContext> {
   /** Returns the cost of an operation, or why it is rejected. */
   const check = (args: ExecutionArgs, { caller, reportCost }: GraphContext): number | GraphQLError => {
     const { schema, document, operationName, variableValues } = args;
@@ -31,27 +40,32 @@ export function useOperationChecks(maxCost: number, metrics: WebMetrics): Plugin
     }
   };
   return {
-    onExecute({ args, context, setResultAndStopExecution }) {
+    onExecute({ args, context, extendContext, setResultAndStopExecution }) {
       const checked = check(args, context);
       if (typeof checked !== 'number') return setResultAndStopExecution({ errors: [checked] });
-      if (context.params.extensions?.['cost'] !== true) return undefined;
+      const cost = { total: checked, limit: maxCost };
+      extendContext({ cost });
       return {
-        onExecuteDone: ({ result, setResult }) =>
-          setResult({ ...result, extensions: { cost: { total: checked, limit: maxCost } } }),
+        onExecuteDone({ result, setResult }) {
+          if (!isAsyncIterable(result)) setResult(withCost(result, context.params, cost));
+        },
       };
     },
     onSubscribe({ args, context, setResultAndStopExecution }) {
       const checked = check(args, context);
       if (typeof checked !== 'number') setResultAndStopExecution({ errors: [checked] });
       else if (!context.hasStreams) {
-        const error = notAcceptable(
-          `${eventStream}, in which subscriptions come`,
-          context.request.headers.get('accept'),
-        );
+        const accepted = context.request.headers.get('accept');
+        const error = notAcceptable(`${eventStream}, in which subscriptions come`, accepted);
         setResultAndStopExecution({ errors: [graphQLErrorOf(error)] });
       }
     },
   };
+}
+
+/** Adds the cost to a result if the client asks for it with `{"cost": true}` in the request's `extensions`. */
+export function withCost(result: ExecutionResult, { extensions }: GraphQLParams, cost: Cost): ExecutionResult {
+  return extensions?.['cost'] === true ? { ...result, extensions: { cost } } : result;
 }
 
 /** Returns the cost of an operation. Throws `FORBIDDEN` if the caller lacks a scope, and `QUERY_TOO_COMPLEX` above `maxCost`. */

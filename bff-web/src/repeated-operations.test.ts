@@ -192,7 +192,9 @@ describe('repeated operations', () => {
       });
     const withCost = await until(async () => {
       const before = pageCalls();
-      const result = await (await send({ extensions: { cost: true } })).json();
+      const response = await send({ extensions: { cost: true } });
+      const result = await response.json();
+      assert.equal(response.headers.get('grapevine-cost'), String(result.extensions.cost.total));
       return pageCalls() === before && result;
     });
     assert.deepEqual(Object.keys(withCost), ['data', 'extensions']);

@@ -1,16 +1,18 @@
 import type { TopicState } from '@grapevine/shared/cluster-client/topic-changes.ts';
 import { covers, decodeToken, type Vector } from '@grapevine/shared/contracts/consistency-token.ts';
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
-import { type DocumentNode, type ExecutionArgs, type ExecutionResult, getOperationAST } from 'graphql';
-import { isAsyncIterable, type Plugin } from 'graphql-yoga';
+import { type DocumentNode, type ExecutionArgs, type ExecutionResult, getOperationAST, OperationTypeNode } from 'graphql';
+import { type GraphQLParams, isAsyncIterable, type Plugin } from 'graphql-yoga';
 import { LRUCache } from 'lru-cache';
-import type { GraphContext, PageSource } from './graph-context.ts';
+import type { GraphContext, HttpContext, PageSource, Transport } from './graph-context.ts';
 import type { WebMetrics } from './metrics.ts';
+import { type CheckedContext, type Cost, withCost } from './operation-checks.ts';
 import { standsWithTopics } from './operation-cost.ts';
 
 export interface CachedResponse {
   /** The result without `extensions`, which differ between requests. */
   readonly json: string;
+  readonly cost: Cost;
   /** The topics from which it was built, each with a token that covers it. */
   readonly states: readonly (TopicState & PageSource)[];
 }
@@ -65,22 +67,31 @@ function bytesOf({ json, states }: CachedResponse, key: string): number {
   return 2 * (key.length + json.length) + origins * originBytes + overheadBytes;
 }
 
-/** Serves queries that depend only on topics from `cache`. List it after the operation checks, so that they apply to cached responses too. */
-export function useResponseCache(cache: ResponseCache, metrics: WebMetrics): Plugin<GraphContext> {
+/**
+ * Caches the responses to queries that depend only on topics, and serves them before their document is parsed. List it after the operation
+ * checks: a response is cached only if its query passed them.
+ */
+export function useResponseCache(
+  cache: ResponseCache,
+  metrics: WebMetrics,
+): Plugin<GraphContext & CheckedContext, HttpContext> {
   metrics.showCacheSize(() => cache.bytes);
   return {
-    onExecute({ args, context, extendContext, setResultAndStopExecution }) {
+    onParams({ params, context: { transport }, setResult }) {
+      const { consistency } = transport;
+      const atLeast = consistency === undefined ? undefined : decodeToken(consistency);
+      const cached = cache.get(keyOf(transport, params), atLeast);
+      if (cached === undefined) return;
+      metrics.countOperation(OperationTypeNode.QUERY);
+      metrics.countLookUp('hit');
+      transport.reportCost(cached.cost.total);
+      for (const { token } of cached.states) transport.reportToken(token);
+      setResult(withCost(serializedAs(cached.json, {}), params, cached.cost));
+    },
+    onExecute({ args, context, extendContext }) {
       if (!isCacheable(args)) return undefined;
-      const { caller, consistency, params, reportPage } = context;
-      // Callers that may read the same topics get the same response.
-      const access = topicAccess(caller.identity, 'messages:read').key;
-      const key = access + JSON.stringify([params.query, params.operationName, params.variables]);
-      const cached = cache.get(key, consistency === undefined ? undefined : decodeToken(consistency));
-      metrics.countLookUp(cached === undefined ? 'miss' : 'hit');
-      if (cached !== undefined) {
-        for (const state of cached.states) reportPage(state);
-        return setResultAndStopExecution(serializedAs(cached.json, {}));
-      }
+      metrics.countLookUp('miss');
+      const { params, cost, reportPage } = context;
       const { writes } = context.cluster;
       const states: (TopicState & PageSource)[] = [];
       extendContext({
@@ -93,12 +104,17 @@ export function useResponseCache(cache: ResponseCache, metrics: WebMetrics): Plu
         onExecuteDone({ result, setResult }) {
           if (isAsyncIterable(result) || result.errors !== undefined) return;
           const json = JSON.stringify({ data: result.data });
-          cache.keep(key, { json, states });
+          cache.keep(keyOf(context, params), { json, cost, states });
           setResult(serializedAs(json, result));
         },
       };
     },
   };
+}
+
+/** Callers that may read the same topics get the same response. */
+function keyOf({ caller }: Transport, { query, operationName, variables }: GraphQLParams): string {
+  return topicAccess(caller.identity, 'messages:read').key + JSON.stringify([query, operationName, variables]);
 }
 
 const cacheable = new WeakMap<DocumentNode, boolean>();

@@ -22,6 +22,11 @@ test('every root field has a scope', () => {
   }
 });
 
+test('root fields with cached responses require messages:read, the only scope in the keys of the cache', () => {
+  const cached = Object.values(schema.getQueryType().getFields()).filter(({ extensions }) => extensions.standsWithTopics);
+  assert.deepEqual(new Set(cached.flatMap(({ extensions }) => extensions.scope)), new Set(['messages:read']));
+});
+
 test('the examples in GraphiQL match the schema', () => {
   assert.deepEqual(validate(schema, parse(examples)), []);
 });
