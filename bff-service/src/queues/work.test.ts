@@ -167,3 +167,36 @@ test('jobs that a failed stream has not sent yet are handed back', async () => {
   const inFlight = async () => (await service.client.call(caller, 'inspectGroup', { group: 'cut', limit: 1 })).inFlight;
   await until('only that job is in flight', async () => (await inFlight()) === 1, 10_000);
 });
+
+test('a job that comes with a confirmation is handed back if the worker has left meanwhile', async (t) => {
+  for (const body of ['a', 'b']) await service.messages().publish({ message: { topic: 'gone', body } });
+  const leave = new AbortController();
+  const call = service.client.call.bind(service.client);
+  t.mock.method(service.client, 'call', async (caller, operation, request) => {
+    const response = await call(caller, operation, request);
+    if (operation !== 'work') return response;
+    // The node has leased the second job, and its response is on its way.
+    leave.abort();
+    caller.signal?.throwIfAborted();
+    return response;
+  });
+  const worker = { identity: { subject: 'ada', scopes }, signal: leave.signal };
+  const requests = new PassThrough({ objectMode: true });
+  requests.write({ group: 'gone', credits: 1, settlements: [] });
+  const ports = {
+    cluster: service.client,
+    clock: systemClock,
+    closing: new AbortController().signal,
+    heartbeatMs: 100,
+  };
+  for await (const { job } of work(ports, worker, requests)) {
+    if (job)
+      requests.write({
+        group: '',
+        credits: 1,
+        settlements: [{ receipt: job.receipt, outcome: Outcome.DONE, reason: '' }],
+      });
+  }
+  const { depth, inFlight } = await createClient(Queues, service.transport('gRPC')).inspect({ group: 'gone' });
+  assert.deepEqual([depth, inFlight], [1n, 0]);
+});

@@ -29,8 +29,9 @@ export async function* work(
   const writer = writable.getWriter();
   const ended = new AbortController();
   const signals = [ended.signal, closing, ...(caller.signal === undefined ? [] : [caller.signal])];
-  // The gateway's deadline applies to the begin of the response.
-  const client = { ...caller, deadlineMs: undefined };
+  // The gateway's deadline applies only to the begin of the response. Calls with settlements are not cancelled when the worker leaves: the
+  // jobs that they lease could not be handed back.
+  const client = { ...caller, deadlineMs: undefined, signal: undefined };
   const worker = { ...client, signal: AbortSignal.any(signals) };
   const credits = new Credits();
   const incoming = new ReadAhead(requests, {
@@ -153,7 +154,7 @@ async function deliver(ports: StreamPorts, delivery: Delivery): Promise<void> {
   }
 }
 
-/** Sends jobs, after `first` if there is one. If the stream fails meanwhile, hands back the rest. */
+/** Sends jobs, after `first` if there is one. If the stream ends meanwhile, hands back the rest. */
 async function send(
   { cluster }: StreamPorts,
   { worker, group, writer }: Delivery,
@@ -164,6 +165,7 @@ async function send(
   try {
     if (first !== undefined) await writer.write(first);
     for (const job of jobs) {
+      if (worker.signal.aborted) break;
       await writer.write({ job: jobView(job) });
       sent++;
     }
