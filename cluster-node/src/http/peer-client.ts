@@ -1,16 +1,9 @@
 import { jsonOrUndefined } from '@grapevine/shared/cluster-client/json-call.ts';
 import { decodeToken, encodeToken, type Vector } from '@grapevine/shared/contracts/consistency-token.ts';
+import { type EncodedRequest, encodeRequest } from '@grapevine/shared/contracts/encode-request.ts';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
-import {
-  belowResponseSchema,
-  consistencyResponseSchema,
-  type HeadsResponse,
-  headsResponseSchema,
-  type Member,
-  originRootResponseSchema,
-  rootResponseSchema,
-} from '@grapevine/shared/contracts/node-api.ts';
-import { voteResponseSchema } from '@grapevine/shared/contracts/queue-api.ts';
+import type { HeadsResponse, Member } from '@grapevine/shared/contracts/node-api.ts';
+import { operations, type RequestOf, type ResponseOf } from '@grapevine/shared/contracts/operations.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { errorFromProblem } from '@grapevine/shared/errors/problem.ts';
 import { connectionError } from '@grapevine/shared/http/connection-error.ts';
@@ -20,7 +13,6 @@ import type { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
 import type { Scope } from '@grapevine/shared/identity/scopes.ts';
 import { DecodeError } from '@grapevine/shared/log/decode-error.ts';
 import { hashAt, hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
-import type { z } from 'zod';
 import type { PeerTree } from '../forks/find-fork.ts';
 import type { Vote, VoteQuestion } from '../queue-driver/voters.ts';
 import { FrameDecoder } from '../wire/segment-frames.ts';
@@ -47,6 +39,9 @@ export interface PeerAccess {
   readonly fetch: PeerFetch;
 }
 
+/** The operations with a JSON response that nodes call. */
+type PeerOperation = 'heads' | 'root' | 'originRoot' | 'subtree' | 'proveConsistency' | 'vote';
+
 /** Sends requests to another node's HTTP API. `signal` limits the time for all of them together. */
 export class PeerClient {
   readonly #peer: Pick<Member, 'name' | 'http'>;
@@ -64,20 +59,20 @@ export class PeerClient {
    * the peer.
    */
   async heads(): Promise<HeadsResponse> {
-    const heads = await this.#call('/v1/heads', headsResponseSchema);
+    const heads = await this.#call('heads', {});
     if (heads === undefined) throw this.#failed('returned no heads');
     return heads;
   }
 
   /** Returns the root, in hex, of the first `size` entries of `origin`. Returns undefined if the peer has fewer. */
   async rootAt(origin: string, size: number): Promise<string | undefined> {
-    const body = await this.#call(`/v1/origins/${origin}/root?size=${size}`, originRootResponseSchema);
+    const body = await this.#call('originRoot', { id: origin, size });
     return body?.root;
   }
 
   /** Returns the root over all logs of the peer. */
   async root(): Promise<string> {
-    const body = await this.#call('/v1/root', rootResponseSchema);
+    const body = await this.#call('root', {});
     if (body === undefined) throw this.#failed('returned no root');
     return body.root;
   }
@@ -86,23 +81,23 @@ export class PeerClient {
    * Returns the peer's unverified tree of `origin`. Its methods throw `UPSTREAM_FAILED` if the peer has fewer entries.
    */
   treeOf(origin: string): PeerTree {
-    const path = `/v1/origins/${origin}`;
-    const require = async <Schema extends z.ZodType>(query: string, schema: Schema): Promise<z.output<Schema>> => {
-      const body = await this.#call(`${path}${query}`, schema);
+    const require = async <Name extends PeerOperation>(name: Name, request: RequestOf<Name>) => {
+      const body = await this.#call(name, request);
       if (body === undefined) throw this.#failed(`has fewer entries of origin ${origin} than its head claims`);
       return body;
     };
     return {
       peaks: async (size) => {
-        const { peaks = '' } = await require(`/root?size=${size}&peaks=true`, originRootResponseSchema);
+        const { peaks = '' } = await require('originRoot', { id: origin, size, peaks: true });
         return hashesIn(peaks);
       },
       below: async ({ level, index }, depth) => {
-        const body = await require(`/subtree?level=${level}&index=${index}&depth=${depth}`, belowResponseSchema);
+        const body = await require('subtree', { id: origin, level, index, depth });
+        if (!('below' in body)) throw this.#failed('returned one hash instead of those below it');
         return Uint8Array.fromBase64(body.below, { alphabet: 'base64url' });
       },
       consistency: async (from, to) => {
-        const body = await require(`/consistency?from=${from}&to=${to}`, consistencyResponseSchema);
+        const body = await require('proveConsistency', { id: origin, from, to });
         return body.path.map((hash) => Uint8Array.fromHex(hash));
       },
     };
@@ -114,11 +109,10 @@ export class PeerClient {
    * also after some segments.
    */
   async *segments({ since, origins, limitBytes }: SegmentsRequest): AsyncGenerator<readonly Uint8Array[], void> {
-    const query = new URLSearchParams({ since: encodeToken(since) });
-    if (origins !== undefined) query.set('origins', origins.join());
-    if (limitBytes !== undefined) query.set('limitBytes', String(limitBytes));
-    const response = await this.#request(`/v1/segments?${query}`, ['cluster:read', 'messages:read']);
-    if (response.status !== 200) throw this.#refused('/v1/segments', response.status, await this.#bodyOf(response));
+    const request = encodeRequest('segments', { since: encodeToken(since), origins, limitBytes });
+    const response = await this.#request(request, ['cluster:read', 'messages:read']);
+    if (response.status !== 200)
+      throw this.#refused(operations.segments.path, response.status, await this.#bodyOf(response));
     const frames = new FrameDecoder();
     try {
       for await (const bytes of response.body) yield frames.push(bytes);
@@ -130,36 +124,28 @@ export class PeerClient {
     }
   }
 
-  /** Returns the peer's vote on claims to groups. Returns undefined if its release has no work queues. */
+  /** Returns the peer's vote on claims to groups. Returns undefined if its work queues are off. */
   async vote(request: VoteQuestion): Promise<Vote | undefined> {
-    const body = await this.#call('/v1/queue-votes', voteResponseSchema, JSON.stringify(request));
+    const body = await this.#call('vote', { ...request, claims: [...request.claims] });
     return body && { ...body, vector: decodeToken(body.vector) };
   }
 
-  /** Returns the response parsed with `schema`, or undefined if the status is 404. Sends `json`, if there is any. */
-  async #call<Schema extends z.ZodType>(
-    path: string,
-    schema: Schema,
-    json?: string,
-  ): Promise<z.output<Schema> | undefined> {
-    const response = await this.#request(path, ['cluster:read'], json);
+  /** Returns undefined if the status is 404. */
+  async #call<Name extends PeerOperation>(name: Name, input: RequestOf<Name>): Promise<ResponseOf<Name> | undefined> {
+    const request = encodeRequest(name, input);
+    const response = await this.#request(request, ['cluster:read']);
     const body = await this.#bodyOf(response);
     if (response.status === 404) return undefined;
-    const parsed = schema.safeParse(body);
-    if (response.status === 200 && parsed.success) return parsed.data;
-    throw this.#refused(path, response.status, body);
+    const parsed = operations[name].response.safeParse(body);
+    if (response.status === 200 && parsed.success) return parsed.data as ResponseOf<Name>;
+    throw this.#refused(request.path, response.status, body);
   }
 
-  async #request(path: string, scopes: readonly Scope[], json?: string): Promise<StreamedResponse> {
+  async #request({ path, ...request }: EncodedRequest, scopes: readonly Scope[]): Promise<StreamedResponse> {
     const { signer, subject, fetch } = this.#access;
-    const identity = { [identityHeader]: signer.sign({ subject, scopes }) };
+    const headers = { [identityHeader]: signer.sign({ subject, scopes }), 'content-type': 'application/json' };
     try {
-      return await fetch(new URL(path, this.#peer.http), {
-        ...(json === undefined
-          ? { headers: identity }
-          : { method: 'POST', body: json, headers: { ...identity, 'content-type': 'application/json' } }),
-        signal: this.#signal,
-      });
+      return await fetch(new URL(path, this.#peer.http), { ...request, headers, signal: this.#signal });
     } catch (error) {
       throw this.#unreachable(error);
     }

@@ -14,7 +14,8 @@ import { traced } from '../tracing/current-span.ts';
 import { traceparentHeader } from '../tracing/traceparent.ts';
 import { type Call, type CallOptions, callOf } from './call.ts';
 import type { Caller } from './caller.ts';
-import type { ChannelResponse, NodeChannel } from './node-channel.ts';
+import { type ChannelResponse, jsonOrUndefined } from './json-call.ts';
+import type { NodeChannel } from './node-channel.ts';
 import { NodeDirectory } from './node-directory.ts';
 import { NodeFailure } from './node-failure.ts';
 import { pause } from './pause.ts';
@@ -156,9 +157,9 @@ export class ClusterCalls {
 
   async #open(channel: NodeChannel, caller: Caller, path: string, signal: AbortSignal): Promise<Readable> {
     try {
-      const { statusCode, headers, body } = await channel.open(path, this.#headers(caller), signal);
-      if (statusCode === 200) return body;
-      throw refusalOf({ status: statusCode, headers, body: await body.json().catch(() => undefined) });
+      const { status, headers, body, text } = await channel.open(path, this.#headers(caller), signal);
+      if (status === 200) return body;
+      throw refusalOf({ status, headers, body: await text().then(jsonOrUndefined, () => undefined) });
     } catch (error) {
       this.#blame(channel, error);
       throw error;

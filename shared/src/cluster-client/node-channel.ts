@@ -1,4 +1,3 @@
-import { json } from 'node:stream/consumers';
 import { LRUCache } from 'lru-cache';
 import type { Clock } from '../clock.ts';
 import type { MemberState } from '../contracts/node-api.ts';
@@ -105,11 +104,7 @@ export class NodeChannel {
   }
 
   /** Opens a stream. Aborting `signal` ends it at any time. Throws like `request`. */
-  async open(
-    path: string,
-    headers: ChannelRequest['headers'],
-    signal: AbortSignal,
-  ): Promise<StreamedResponse & { statusCode: number; body: { json(): Promise<unknown> } }> {
+  async open(path: string, headers: ChannelRequest['headers'], signal: AbortSignal): Promise<StreamedResponse> {
     signal.throwIfAborted();
     if (this.host.vanished) throw this.#vanished('timeout');
     const request = { method: 'GET', path, headers: listOf(headers), body: undefined, upgrade: false };
@@ -117,8 +112,7 @@ export class NodeChannel {
     const leaveHost = this.#whenVanished(quietStreamMs, () => call.destroy(this.#vanished('timeout')));
     call.once('close', leaveHost);
     try {
-      const response = await call.response;
-      return { ...response, statusCode: response.status, body: Object.assign(call, { json: () => json(call) }) };
+      return await call.response;
     } catch (error) {
       signal.throwIfAborted();
       throw failureOf(this.url, error, call.isSent);
