@@ -38,7 +38,7 @@ const gateway: RequestListener = async (request, response) => {
   const send = (body: object, status = 200) =>
     response.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(body));
   if (isAway) return send({ code: 'UNAVAILABLE', detail: 'restarting' }, 503);
-  if (request.headers.authorization !== `ApiKey ${key}`) return send({ code: 'UNAUTHENTICATED', detail: 'no' }, 401);
+  if (request.headers.authorization !== `Bearer ${key}`) return send({ code: 'UNAUTHENTICATED', detail: 'no' }, 401);
   if (settlements !== undefined) settled.push(group);
   if (request.url?.endsWith('/Inspect') === true) {
     return send({ topics: ['a'], paused: false, depth: '2', oldestMs: '1700000000000', retrying: 1, deadLetters: '0' });
