@@ -70,5 +70,5 @@ function describe(error: unknown): string {
   if (!(error instanceof TransportError)) return 'The connection broke.';
   if (error.failure === 'timeout') return 'The server did not respond in time.';
   if (error.status === undefined) return 'The gateway cannot be reached.';
-  return `The gateway answered ${error.status} and nothing that makes sense.`;
+  return `The gateway responded with status ${error.status} and an unknown format.`;
 }

@@ -18,7 +18,7 @@ export function useQuery<Data>(
   document: string,
   variables: Readonly<Record<string, unknown>> = {},
 ): Asked<Data> {
-  const [answer, setAnswer] = useState<{ key: string; round: number; data?: Data; problem?: ApiError }>({
+  const [result, setResult] = useState<{ key: string; round: number; data?: Data; problem?: ApiError }>({
     key: '',
     round: 0,
   });
@@ -27,18 +27,18 @@ export function useQuery<Data>(
   useEffect(() => {
     let wanted = true;
     ask(schema, document, JSON.parse(key))
-      .then((data) => wanted && setAnswer({ key, round, data }))
+      .then((data) => wanted && setResult({ key, round, data }))
       .catch((error: unknown) => {
         if (!wanted) return;
         const problem = apiErrorOf(error);
         if (problem.code === 'UNAUTHENTICATED') signOut(problem.message);
-        else setAnswer({ key, round, problem });
+        else setResult({ key, round, problem });
       });
     return () => {
       wanted = false;
     };
   }, [document, key, round]);
   const again = useCallback(() => setRound((before) => before + 1), []);
-  const current = answer.key === key ? answer : undefined;
+  const current = result.key === key ? result : undefined;
   return { data: current?.data, problem: current?.problem, isAsking: current?.round !== round, again };
 }

@@ -41,8 +41,8 @@ export function PublishForm({ topic, nodes }: PublishFormProps) {
   useSubscription(seenSchema, seenSubscription, { topic }, take);
   const publish = async (): Promise<void> => {
     const startedMs = performance.now();
-    const { publish: answer } = await ask(publishSchema, publishMutation, { topic, body: body.current?.value ?? '' });
-    setSent({ id: answer.message.id, tookMs: performance.now() - startedMs });
+    const { publish: result } = await ask(publishSchema, publishMutation, { topic, body: body.current?.value ?? '' });
+    setSent({ id: result.message.id, tookMs: performance.now() - startedMs });
   };
   const submit = (event: Event): void => {
     event.preventDefault();

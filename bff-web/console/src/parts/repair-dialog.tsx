@@ -23,8 +23,8 @@ export function RepairDialog({ origin, keep, node, onClose }: RepairDialogProps)
   const [busy, setBusy] = useState(false);
   const close = useRef<HTMLButtonElement>(null);
   const repair = async (dryRun: boolean): Promise<RepairReport> => {
-    const answer = await ask(repairSchema, repairMutation, { node, adopt: keep, origin, dryRun });
-    return answer.repair;
+    const result = await ask(repairSchema, repairMutation, { node, adopt: keep, origin, dryRun });
+    return result.repair;
   };
   const fail = (error: unknown): void => setProblem(apiErrorOf(error));
   useEffect(() => {
