@@ -67,8 +67,10 @@ export function updatedHeaders(stored: IncomingHttpHeaders, confirmed: IncomingH
 }
 
 /** Headers of a 304 that the gateway itself sends (RFC 9110 section 15.4.5). */
-export const notModifiedNames: ReadonlySet<string> = new Set([
+const notModifiedNames: ReadonlySet<string> = new Set([
+  'age',
   'cache-control',
+  'cache-status',
   'content-location',
   'date',
   'etag',

@@ -68,8 +68,7 @@ export class StoredResponse extends ListEntry {
     this.body = parts.body;
     this.policy = parts.policy;
     this.storedMs = parts.storedMs;
-    // `deliverStored` keeps a second copy of the headers.
-    this.bytes = overheadBytes + parts.body.length + parts.key.uri.length + 2 * headerBytes(parts.headers);
+    this.bytes = overheadBytes + parts.body.length + parts.key.uri.length + headerBytes(parts.headers);
   }
 
   /** Its current age in seconds (RFC 9111 section 4.2.3). */

@@ -6,7 +6,6 @@ import { everyTopic, topicAccess } from '@grapevine/shared/identity/topic-access
 import { type CacheDirectives, requestDirectives } from '../cache/cache-control.ts';
 import type { CacheableRead, ReadResult } from '../cache/cacheable-read.ts';
 import { clientHas, isForOrigin, notModifiedHeaders } from '../cache/conditions.ts';
-import { deliverStored } from '../cache/deliver-stored.ts';
 import type { ResponseCache } from '../cache/response-cache.ts';
 import type { CacheQuery } from '../cache/response-store.ts';
 import { StoredResponse } from '../cache/stored-response.ts';
@@ -103,22 +102,32 @@ function deliver(
 ): void {
   request.context.cache = verdict;
   cache.count(verdict);
+  let selected: UpstreamResponse = upstreamResponse;
   if (upstreamResponse instanceof StoredResponse) {
-    deliverStored(upstreamResponse, upstreamResponse.ageSeconds(clock.monotonicMs()), status, request, response);
-  } else {
-    const selected =
-      verdict === 'miss' ? notModifiedIfKnown(upstreamResponse, request, clock.wallMs()) : upstreamResponse;
-    deliverResponse(withCacheStatus(selected, status, request.context), request, response);
+    const stored = asResponse(upstreamResponse, request.method, clock.monotonicMs());
+    selected = notModifiedIfKnown(stored, request, upstreamResponse.policy.dateMs);
+  } else if (verdict === 'miss') {
+    // Reads that may be stored are sent without the client's conditions.
+    selected = notModifiedIfKnown(upstreamResponse, request, clock.wallMs());
   }
+  deliverResponse(withCacheStatus(selected, status, request.context), request, response);
 }
 
-/**
- * Reads that may be stored are sent without the client's conditions. Returns a 304 if the client already has the
- * response.
- */
-function notModifiedIfKnown(response: UpstreamResponse, { headers }: EdgeRequest, nowMs: number): UpstreamResponse {
-  if (!Buffer.isBuffer(response.body) || !clientHas(headers, { ...response, dateMs: nowMs })) return response;
-  return { ...response, status: 304, headers: notModifiedHeaders(response.headers), body: noBytes };
+/** Returns a stored response with its current age. */
+function asResponse(stored: StoredResponse, method: string, nowMs: number): UpstreamResponse {
+  const { status, headers, body } = stored;
+  const age = String(Math.floor(stored.ageSeconds(nowMs)));
+  return {
+    status,
+    headers: { ...headers, age, 'content-length': String(body.length) },
+    body: method === 'HEAD' ? noBytes : body,
+  };
+}
+
+/** Returns a 304 if the client already has the response, which was created at `dateMs`. */
+function notModifiedIfKnown(response: UpstreamResponse, { headers }: EdgeRequest, dateMs: number): UpstreamResponse {
+  if (!Buffer.isBuffer(response.body) || !clientHas(headers, { ...response, dateMs })) return response;
+  return { status: 304, headers: notModifiedHeaders(response.headers), body: noBytes };
 }
 
 /** The members of caches behind the gateway come first (RFC 9211 section 2). */
