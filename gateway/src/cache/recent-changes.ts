@@ -1,21 +1,21 @@
+import { LRUCache } from 'lru-cache';
+
 /** Most remembered resources: their URIs can have several kilobytes each. */
 const maxResources = 1_000;
 
 /** When resources were changed last, to detect responses that are older than a change. Times are in milliseconds. */
 export class RecentChanges {
-  /** In order of time. */
-  readonly #byUri = new Map<string, number>();
   /** The last change of any resource that is not in `#byUri`. */
   #othersMs = 0;
+  readonly #byUri = new LRUCache<string, number>({
+    max: maxResources,
+    dispose: (atMs, _uri, reason) => {
+      if (reason === 'evict') this.#othersMs = Math.max(this.#othersMs, atMs);
+    },
+  });
 
   add(uri: string, atMs: number): void {
-    this.#byUri.delete(uri);
     this.#byUri.set(uri, atMs);
-    if (this.#byUri.size <= maxResources) return;
-    const [oldest] = this.#byUri;
-    if (oldest === undefined) return;
-    this.#byUri.delete(oldest[0]);
-    this.#othersMs = Math.max(this.#othersMs, oldest[1]);
   }
 
   /** All resources have changed. */
@@ -26,6 +26,6 @@ export class RecentChanges {
 
   /** Returns when the resource was changed last, or a later time if it is not remembered. */
   lastChangeMs(uri: string): number {
-    return this.#byUri.get(uri) ?? this.#othersMs;
+    return this.#byUri.peek(uri) ?? this.#othersMs;
   }
 }

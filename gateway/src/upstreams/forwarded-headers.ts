@@ -39,12 +39,7 @@ const notForwarded = new Set([
   tracestateHeader,
   identityHeader,
   timeLeftHeader,
-]);
-/**
- * Some frameworks use these instead of the request's own address or method, but the gateway chose route, scope and
- * cache key by the latter.
- */
-const overrides = [
+  // Some frameworks use these instead of the request's own address or method, by which the gateway chose route, scope and cache key.
   'x-host',
   'x-original-host',
   'x-original-url',
@@ -52,8 +47,9 @@ const overrides = [
   'x-http-method',
   'x-http-method-override',
   'x-method-override',
-];
-const forgeablePrefixes = ['proxy-', 'x-forwarded-'];
+]);
+/** Names that a client could forge. Some servers treat `grapevine_identity` as `grapevine-identity`. */
+const forgeable = /^proxy-|^x-forwarded-|_/;
 
 /**
  * Headers that belong to the connection between gateway and upstream, reveal the upstream's software, or contain CORS
@@ -81,13 +77,6 @@ const notReturned = new Set([
   'upgrade',
   'x-powered-by',
 ]);
-
-/**
- * Caches whether a header name is forwarded. Clients repeat the same few names, and checking one takes several scans.
- */
-const forwardedNames = new Map<string, boolean>();
-/** Most cached names, so that a client that invents new ones cannot fill the memory. */
-const maxKnownNames = 1_000;
 
 /**
  * Returns the headers for an upstream, as alternating names and values. They are the client's headers, without those of
@@ -156,13 +145,7 @@ function append(list: string[], name: string, value: string | readonly string[] 
 }
 
 function isForwarded(name: string): boolean {
-  const known = forwardedNames.get(name);
-  if (known !== undefined) return known;
-  // Removes names with an underscore too: some servers treat `grapevine_identity` as `grapevine-identity`.
-  const forged = name.includes('_') || forgeablePrefixes.some((prefix) => name.startsWith(prefix));
-  const forwarded = !notForwarded.has(name) && !overrides.includes(name) && !forged;
-  if (forwardedNames.size < maxKnownNames) forwardedNames.set(name, forwarded);
-  return forwarded;
+  return !notForwarded.has(name) && !forgeable.test(name);
 }
 
 function namedByConnection(connection: string | undefined): readonly string[] {
