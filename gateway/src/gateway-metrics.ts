@@ -1,10 +1,12 @@
-import { Counter, Gauge, Histogram, type Registry } from 'prom-client';
+import { exposeCounter, exposeGauge, type Sample, samplesBy } from '@grapevine/shared/scraped-metrics.ts';
+import { Counter, Histogram, type Registry } from 'prom-client';
 import type { StaleSources } from './auth/open-credentials.ts';
 import type { CacheStatus } from './cache/response-cache.ts';
 import type { CountedIn } from './limits/point-store.ts';
 import type { RateStatus } from './limits/rate-limiter.ts';
 import type { LoadStatus } from './load/load-limits.ts';
 import type { RequestContext } from './request-context.ts';
+import type { InstanceStatus } from './upstreams/upstream-instance.ts';
 import type { UpstreamStatus } from './upstreams/upstream-pool.ts';
 
 /** From a cache hit on loopback (0.5 ms) to the upstream timeout. */
@@ -16,20 +18,15 @@ export class GatewayMetrics {
   inFlight = 0;
   readonly #requests: Histogram<'route' | 'status'>;
   readonly #refusals: Counter<'code'>;
-  readonly #callers = { token: 0, 'api-key': 0, none: 0 };
-  /** By route. */
-  readonly #costs = new Map<string, number>();
+  readonly #callers: Counter<'proof'>;
+  readonly #costs: Counter<'route'>;
 
   constructor(registry: Registry) {
     const registers = [registry];
-    const inFlight = (): number => this.inFlight;
-    new Gauge({
+    exposeGauge(registry, {
       name: 'grapevine_gateway_in_flight',
       help: 'Requests and streams that are open now.',
-      registers,
-      collect() {
-        this.set(inFlight());
-      },
+      samples: () => [[{}, this.inFlight]],
     });
     this.#requests = new Histogram({
       name: 'grapevine_gateway_request_seconds',
@@ -44,26 +41,18 @@ export class GatewayMetrics {
       labelNames: ['code'],
       registers,
     });
-    const [callers, costs] = [this.#callers, this.#costs];
-    new Counter({
+    this.#callers = new Counter({
       name: 'grapevine_gateway_callers_total',
       help: 'Requests by type of credential; none: public routes, and callers that were not authenticated.',
       labelNames: ['proof'],
       registers,
-      collect() {
-        this.reset();
-        for (const [proof, count] of Object.entries(callers)) this.inc({ proof }, count);
-      },
     });
-    new Counter({
+    for (const proof of ['token', 'api-key', 'none']) this.#callers.inc({ proof }, 0);
+    this.#costs = new Counter({
       name: 'grapevine_gateway_cost_total',
       help: 'Cost of operations as reported by upstreams, by route.',
       labelNames: ['route'],
       registers,
-      collect() {
-        this.reset();
-        for (const [route, cost] of costs) this.inc({ route }, cost);
-      },
     });
   }
 
@@ -71,222 +60,144 @@ export class GatewayMetrics {
     const name = route?.name ?? 'none';
     this.#requests.observe({ route: name, status: `${Math.floor(status / 100)}xx` }, ms / 1_000);
     if (errorCode !== undefined) this.#refusals.inc({ code: errorCode });
-    this.#callers[apiKey !== undefined ? 'api-key' : identity !== undefined ? 'token' : 'none']++;
-    if (cost > 0) this.#costs.set(name, (this.#costs.get(name) ?? 0) + cost);
+    this.#callers.inc({ proof: apiKey !== undefined ? 'api-key' : identity !== undefined ? 'token' : 'none' });
+    if (cost > 0) this.#costs.inc({ route: name }, cost);
   }
 }
 
-/** Breakers and load of the instances, read when metrics are collected. */
+const openness = { closed: 0, 'half-open': 0.5, open: 1 };
+
+/** Exposes the breakers and the load of the instances. */
 export function exposeUpstreams(registry: Registry, status: () => readonly UpstreamStatus[]): void {
-  const labelNames = ['upstream', 'target'] as const;
-  new Gauge({
+  const labelNames = ['upstream', 'target'];
+  const instances = (): (readonly [labels: Sample[0], instance: InstanceStatus])[] =>
+    status().flatMap(({ name, instances }) =>
+      instances.map((one) => [{ upstream: name, target: one.url }, one] as const),
+    );
+  const ofEach = (value: (instance: InstanceStatus) => number) => (): Sample[] =>
+    instances().map(([labels, instance]) => [labels, value(instance)]);
+  exposeGauge(registry, {
     name: 'grapevine_gateway_breaker_open',
     help: '1 while the breaker of an upstream instance is open, 0.5 while it is half open, 0 otherwise.',
     aggregator: 'max',
     labelNames,
-    registers: [registry],
-    collect() {
-      // Removes instances that no longer exist.
-      this.reset();
-      for (const { name, instances } of status()) {
-        for (const { url, breaker } of instances) this.set({ upstream: name, target: url }, openness[breaker]);
-      }
-    },
+    samples: ofEach(({ breaker }) => openness[breaker]),
   });
-  new Gauge({
+  exposeGauge(registry, {
     name: 'grapevine_gateway_upstream_in_flight',
     help: 'Requests and streams that are open at an upstream instance.',
     labelNames,
-    registers: [registry],
-    collect() {
-      // Removes instances that no longer exist.
-      this.reset();
-      for (const { name, instances } of status()) {
-        for (const { url, inFlight } of instances) this.set({ upstream: name, target: url }, inFlight);
-      }
-    },
+    samples: ofEach(({ inFlight }) => inFlight),
   });
-  new Gauge({
+  exposeGauge(registry, {
     name: 'grapevine_gateway_upstream_available',
     help: '1 while an upstream instance passes its health checks and is not ejected, else 0.',
     aggregator: 'min',
     labelNames,
-    registers: [registry],
-    collect() {
-      // Removes instances that no longer exist.
-      this.reset();
-      for (const { name, instances } of status()) {
-        for (const { url, healthy, ejected } of instances) {
-          this.set({ upstream: name, target: url }, healthy && !ejected ? 1 : 0);
-        }
-      }
-    },
+    samples: ofEach(({ healthy, ejected }) => Number(healthy && !ejected)),
   });
-  new Gauge({
+  exposeGauge(registry, {
     name: 'grapevine_gateway_upstream_info',
     help: 'Always 1; the labels are the version and the commit of an upstream instance that has passed a health check.',
     aggregator: 'max',
     labelNames: [...labelNames, 'version', 'commit'],
-    registers: [registry],
-    collect() {
-      // Removes instances that no longer exist.
-      this.reset();
-      for (const { name, instances } of status()) {
-        for (const { url, release } of instances) {
-          if (release !== undefined) this.set({ upstream: name, target: url, ...release }, 1);
-        }
-      }
-    },
+    samples: () =>
+      instances().flatMap(([labels, { release }]) => (release === undefined ? [] : [[{ ...labels, ...release }, 1]])),
   });
-  new Counter({
+  exposeCounter(registry, {
     name: 'grapevine_gateway_ejections_total',
     help: 'Ejections of an upstream instance because of its failures.',
     labelNames,
-    registers: [registry],
-    collect() {
-      this.reset();
-      for (const { name, instances } of status()) {
-        for (const { url, ejections } of instances) this.inc({ upstream: name, target: url }, ejections);
-      }
-    },
+    samples: ofEach(({ ejections }) => ejections),
   });
-  new Counter({
+  exposeCounter(registry, {
     name: 'grapevine_gateway_attempts_total',
     help: 'Attempts after the first: retries, hedges, and retries withheld by the retry budget.',
-    labelNames: ['upstream', 'kind'] as const,
-    registers: [registry],
-    collect() {
-      this.reset();
-      for (const { name, attempts } of status()) {
-        this.inc({ upstream: name, kind: 'retry' }, attempts.retries);
-        this.inc({ upstream: name, kind: 'hedge' }, attempts.hedges);
-        this.inc({ upstream: name, kind: 'withheld' }, attempts.withheld);
-      }
-    },
+    labelNames: ['upstream', 'kind'],
+    samples: () =>
+      status().flatMap(({ name: upstream, attempts }) => [
+        [{ upstream, kind: 'retry' }, attempts.retries],
+        [{ upstream, kind: 'hedge' }, attempts.hedges],
+        [{ upstream, kind: 'withheld' }, attempts.withheld],
+      ]),
   });
 }
 
-/** Rate limits, read when metrics are collected. */
+/** Exposes the rate limits. The rates of all API keys together are one limit. */
 export function exposeLimits(registry: Registry, rates: () => readonly RateStatus[]): void {
-  new Gauge({
+  exposeGauge(registry, {
     name: 'grapevine_gateway_tracked_callers',
     help: 'Callers that a rate limit currently counts, at most gateway.rateLimit.maxKeys.',
     aggregator: 'max',
     labelNames: ['limit'],
-    registers: [registry],
-    collect() {
-      this.reset();
-      // The rates of all API keys together are one limit.
-      for (const { per, tracked } of rates()) this.inc({ limit: per }, tracked);
-    },
+    samples: () => rates().map(({ per, tracked }) => [{ limit: per }, tracked]),
   });
-  new Counter({
+  exposeCounter(registry, {
     name: 'grapevine_gateway_rate_limited_total',
     help: 'Requests rejected by a rate limit, by limit.',
     labelNames: ['limit'],
-    registers: [registry],
-    collect() {
-      this.reset();
-      for (const { per, refused } of rates()) this.inc({ limit: per }, refused);
-    },
+    samples: () => rates().map(({ per, refused }) => [{ limit: per }, refused]),
   });
 }
 
-/** Rejected requests and connections, read when metrics are collected. */
+/** Exposes the numbers of rejected requests and connections. */
 export function exposeLoad(registry: Registry, load: () => LoadStatus, refusedConnections: () => number): void {
-  new Counter({
+  exposeCounter(registry, {
     name: 'grapevine_gateway_shed_total',
     help: 'Requests rejected because of overload: too many open requests, in total or on their route, or a late event loop.',
     labelNames: ['reason'],
-    registers: [registry],
-    collect() {
-      this.reset();
-      for (const [reason, count] of Object.entries(load().shed)) this.inc({ reason }, count);
-    },
+    samples: () => samplesBy('reason', load().shed),
   });
-  new Counter({
+  exposeCounter(registry, {
     name: 'grapevine_gateway_connections_refused_total',
     help: 'Connections closed because of the limit for all clients or for one address.',
-    registers: [registry],
-    collect() {
-      this.reset();
-      this.inc(refusedConnections());
-    },
+    samples: () => [[{}, refusedConnections()]],
   });
 }
 
-/** Where rates are counted, read when metrics are collected. */
+/** Exposes where rates are counted. */
 export function exposeCounting(registry: Registry, source: { readonly countedIn: CountedIn }): void {
-  new Gauge({
+  exposeGauge(registry, {
     name: 'grapevine_gateway_rates_counted_in',
     help: '1 for the place where rates are counted now: memory, redis, or insurance, which is memory while Redis is unavailable.',
     labelNames: ['place'],
-    registers: [registry],
-    collect() {
-      for (const place of ['memory', 'redis', 'insurance'] as const) {
-        this.set({ place }, source.countedIn === place ? 1 : 0);
-      }
-    },
+    samples: () => samplesBy('place', { memory: 0, redis: 0, insurance: 0, [source.countedIn]: 1 }),
   });
 }
 
-/** Sources of keys and revocations, read when metrics are collected. */
+/** Exposes the state of the sources of keys and revocations. */
 export function exposeCredentials(registry: Registry, staleSources: () => StaleSources): void {
-  new Gauge({
+  exposeGauge(registry, {
     name: 'grapevine_gateway_credentials_stale',
     help: '1 while a source of keys or revocations is unreadable or invalid, so that its previous content still applies; else 0.',
     aggregator: 'max',
     labelNames: ['source'],
-    registers: [registry],
-    collect() {
-      // Removes sources that are no longer configured.
-      this.reset();
-      for (const [source, isStale] of Object.entries(staleSources())) this.set({ source }, isStale ? 1 : 0);
-    },
+    samples: () => samplesBy('source', staleSources()),
   });
 }
 
-/** State of the cache, read when metrics are collected. */
+/** Exposes the state of the cache. */
 export function exposeCache(registry: Registry, status: () => CacheStatus): void {
-  const registers = [registry];
-  new Counter({
+  exposeCounter(registry, {
     name: 'grapevine_gateway_cache_requests_total',
     help: 'Requests on routes with a cache, by result.',
     labelNames: ['verdict'],
-    registers,
-    collect() {
-      this.reset();
-      for (const [verdict, count] of Object.entries(status().requests)) this.inc({ verdict }, count);
-    },
+    samples: () => samplesBy('verdict', status().requests),
   });
-  new Counter({
+  exposeCounter(registry, {
     name: 'grapevine_gateway_cache_removals_total',
     help: 'Responses removed from the cache: evicted because it was full, or invalidated by writes.',
     labelNames: ['why'],
-    registers,
-    collect() {
-      this.reset();
-      const { evictions, invalidations } = status();
-      this.inc({ why: 'evicted' }, evictions);
-      this.inc({ why: 'invalidated' }, invalidations);
-    },
+    samples: () => samplesBy('why', { evicted: status().evictions, invalidated: status().invalidations }),
   });
-  new Gauge({
+  exposeGauge(registry, {
     name: 'grapevine_gateway_cache_entries',
     help: 'Responses in the cache.',
-    registers,
-    collect() {
-      this.set(status().entries);
-    },
+    samples: () => [[{}, status().entries]],
   });
-  new Gauge({
+  exposeGauge(registry, {
     name: 'grapevine_gateway_cache_bytes',
     help: 'Approximate memory of the cached responses.',
-    registers,
-    collect() {
-      this.set(status().bytes);
-    },
+    samples: () => [[{}, status().bytes]],
   });
 }
-
-const openness = { closed: 0, 'half-open': 0.5, open: 1 };

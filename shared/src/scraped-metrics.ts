@@ -1,0 +1,35 @@
+import { type Aggregator, Counter, Gauge, type LabelValues, type Registry } from 'prom-client';
+
+/** The value of one series. */
+export type Sample = readonly [labels: LabelValues<string>, value: number];
+
+/** A metric whose values are read at each scrape. */
+export interface ScrapedMetric {
+  readonly name: string;
+  readonly help: string;
+  readonly labelNames?: readonly string[];
+  /** How the values of several processes are combined. Default: their sum. */
+  readonly aggregator?: Aggregator;
+  /** Samples with equal labels are added up. A series without a sample disappears. */
+  samples(): Iterable<Sample>;
+}
+
+export function exposeGauge(registry: Registry, { samples, ...metric }: ScrapedMetric): void {
+  new Gauge({ ...metric, registers: [registry], collect: collectorOf(samples) });
+}
+
+export function exposeCounter(registry: Registry, { samples, ...metric }: ScrapedMetric): void {
+  new Counter({ ...metric, registers: [registry], collect: collectorOf(samples) });
+}
+
+/** Returns a sample for each of `values`, with its key as `label`. */
+export function samplesBy(label: string, values: Readonly<Partial<Record<string, number | boolean>>>): Sample[] {
+  return Object.entries(values).map(([key, value]) => [{ [label]: key }, Number(value)]);
+}
+
+function collectorOf(samples: ScrapedMetric['samples']): (this: Pick<Counter, 'reset' | 'inc'>) => void {
+  return function () {
+    this.reset();
+    for (const [labels, value] of samples()) this.inc(labels, value);
+  };
+}
