@@ -56,11 +56,11 @@ const inFlight = async (): Promise<number> => {
 };
 const waitInFlight = (count: number): Promise<boolean> =>
   until(`${count} are in flight`, async () => (await inFlight()) === count, patientMs);
-/** A request whose client can disconnect. */
+/** A request whose client can disconnect. A reset is noticed immediately; a client that closes its side may still wait for the response. */
 const leaving = (path: string): { leave(): void } => {
   const outgoing = httpRequest(gateway.url + path).on('error', () => {});
   outgoing.end();
-  return { leave: () => outgoing.destroy() };
+  return { leave: () => outgoing.socket.resetAndDestroy() };
 };
 
 test('a cached response is sent although bytes that are not HTTP follow its request', async () => {
@@ -197,7 +197,7 @@ describe('identical reads', () => {
     });
     const other = ask(gateway.url + path);
     await waitInFlight(2);
-    leader.destroy();
+    leader.socket.resetAndDestroy();
     await waitInFlight(1);
     response?.end('ended');
     assert.equal((await other).body, 'begun, ended');

@@ -39,7 +39,7 @@ before(async () => {
   write(files.apiKeysFile, keysOf());
   write(files.revocationsFile, {});
   const { auth } = configSchema.parse({ gateway: { auth: files } }).gateway;
-  credentials = await openCredentials(auth, { clock: systemClock, log: pino({ level: 'silent' }) });
+  credentials = await openCredentials(auth, { clock: systemClock, logger: pino({ level: 'silent' }) });
   gateway = await startRunningGateway({}, undefined, credentials);
 });
 beforeEach(async () => {

@@ -12,7 +12,7 @@ const ok: RequestHandler = (request, response) => {
 
 let gateway: RunningGateway;
 before(async () => {
-  gateway = await startRunningGateway();
+  gateway = await startRunningGateway({}, 'proxy');
 });
 beforeEach(() => gateway.web.respondWith(ok));
 after(() => gateway.stop());

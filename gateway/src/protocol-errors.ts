@@ -21,7 +21,7 @@ export type EdgeServer = Server<typeof Http1Request, typeof Http1Response>;
  * that are too slow, and CONNECT. The client gets a problem document and the connection is closed. If a response has
  * already started, the connection is closed without one.
  */
-export function handleProtocolErrors(server: EdgeServer, pipelining: Pipelining, log: Logger): void {
+export function handleProtocolErrors(server: EdgeServer, pipelining: Pipelining, logger: Logger): void {
   const refused = new WeakSet<Duplex>();
   server.on('clientError', (error: NodeJS.ErrnoException, socket) => {
     // The parser reports another error for every byte that arrives while the response is being sent.
@@ -33,7 +33,7 @@ export function handleProtocolErrors(server: EdgeServer, pipelining: Pipelining,
     const current = pipelining.latest(socket);
     if (current !== undefined) current.request.context.errorCode = problem.code;
     const cannotRespond = current !== undefined && (!current.started || current.response.headersSent);
-    log.debug({ code: problem.code, reason: error.code }, 'a connection broke the protocol');
+    logger.debug({ code: problem.code, reason: error.code }, 'a connection broke the protocol');
     if (cannotRespond || !socket.writable) socket.destroy();
     else sendError(socket, problem);
   });

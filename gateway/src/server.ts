@@ -74,7 +74,7 @@ export interface GatewayDependencies {
   readonly development: boolean;
   readonly clock: Clock;
   readonly random: Random;
-  readonly log: Logger;
+  readonly logger: Logger;
   readonly metrics: Registry;
   /** Undefined when tracing is off. */
   readonly tracing: Tracing | undefined;
@@ -117,9 +117,9 @@ const idleGraceMs = 1_000;
  * drain deadline, and then closes the remaining connections.
  */
 export async function startGateway(dependencies: GatewayDependencies): Promise<Gateway> {
-  const { config, log, metrics } = dependencies;
-  const certificates = await GatewayCertificates.open(config, log);
-  watchCertificateExpiry(metrics, certificates.shown, { clock: dependencies.clock, log });
+  const { config, logger, metrics } = dependencies;
+  const certificates = await GatewayCertificates.open(config, logger);
+  watchCertificateExpiry(metrics, certificates.shown, { clock: dependencies.clock, log: logger });
   const shared = createSharedParts(dependencies, certificates);
   const { pipelining, drain, fleet } = shared;
   let current = await openGeneration(config, dependencies, shared);
@@ -129,11 +129,11 @@ export async function startGateway(dependencies: GatewayDependencies): Promise<G
   exposeCache(metrics, () => current.parts.cache.status());
 
   const app: EdgeApp = (request, response) => current.handle(request, response);
-  const http2 = config.http2 ? new Http2Connections(app, problemSender(log), config) : undefined;
+  const http2 = config.http2 ? new Http2Connections(app, problemSender(logger), config) : undefined;
   const server = createEdgeServer(app, config, certificates.edge, http2);
   const graceMs = Math.min(idleGraceMs, config.drainMs / 2);
   handleUpgrades(server, pipelining, app);
-  handleProtocolErrors(server, pipelining, log);
+  handleProtocolErrors(server, pipelining, logger);
   exposeLoad(metrics, () => current.parts.load.status(), limitConnections(server, config));
   try {
     const http = await listen(server, {
@@ -215,7 +215,7 @@ interface Authentication {
 }
 
 function createSharedParts(
-  { config, clock, random, log, metrics, edgeKeys }: GatewayDependencies,
+  { config, clock, random, logger, metrics, edgeKeys }: GatewayDependencies,
   { upstreams: certificates }: GatewayCertificates,
 ): SharedParts {
   const tls = certificates === undefined ? undefined : { certificates, upstreams: config.upstreamTls?.upstreams ?? [] };
@@ -228,11 +228,11 @@ function createSharedParts(
     drain: new Drain(),
     requestMetrics: new GatewayMetrics(metrics),
     fleet: new UpstreamFleet({ clock, random, tls, signIdentity: () => signer.sign(gatewayItself) }),
-    discovery: new Discovery(log),
+    discovery: new Discovery(logger),
     authentications: new RefCountedMap((authentication) => {
       // If it could not be opened, there is nothing to close, and the error was already reported.
       closeAuthentication(authentication).catch((error: unknown) =>
-        log.debug({ err: error }, 'could not close the credentials'),
+        logger.debug({ err: error }, 'could not close the credentials'),
       );
     }),
     limiters: new RefCountedMap(),
@@ -248,7 +248,7 @@ async function openGeneration(
   dependencies: GatewayDependencies,
   shared: SharedParts,
 ): Promise<Generation> {
-  const { development, clock, random, log, openPoints, tracing, notifyWorkers: notify } = dependencies;
+  const { development, clock, random, logger, openPoints, tracing, notifyWorkers: notify } = dependencies;
   const { auth, rateLimit } = config;
   using resources = new DisposableStack();
   const openAuthentication = async (): Promise<Authentication> => {
@@ -299,7 +299,7 @@ async function openGeneration(
     health(config.healthPath, () => (shared.drain.draining ? { status: 'draining' } : readinessOf(upstreams.status()))),
     traceRequest(tracing),
     requestId(random),
-    accessLog(log, shared.requestMetrics, clock),
+    accessLog(logger, shared.requestMetrics, clock),
     securityHeaders(config.tls?.hstsSeconds ?? 0),
     ipAccess(config.ipAccess),
     wellFormed(),
@@ -320,7 +320,7 @@ async function openGeneration(
     forward(forwarder, clock),
   ].filter((step) => step !== undefined);
   const parts = { config, routes, upstreams, rates, load, cache, credentials };
-  return new Generation(parts, createEdgeApp(steps, problemSender(log)), resources.move());
+  return new Generation(parts, createEdgeApp(steps, problemSender(logger)), resources.move());
 }
 
 /** Returns the limiters of routes that have their own rate. */

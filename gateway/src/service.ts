@@ -36,14 +36,16 @@ export function gatewayService(): Service {
   return {
     name: serviceName,
     loadConfig: () => primary.config(),
-    start: (config, log) => startWorker(primary, config, log),
+    start: (config, logger) => startWorker(primary, config, logger),
   };
 }
 
 /** Throws `CONFIG_INVALID` for unusable key files, `PORT_TAKEN` when it cannot listen. */
-function startGatewayService(config: Config, log: Logger, sources: ConfigSources): Promise<StartedService> {
+function startGatewayService(config: Config, logger: Logger, sources: ConfigSources): Promise<StartedService> {
   const count = workerCount(config.gateway);
-  return count === 1 ? startSingleProcessService(config, log, sources) : startPrimary(count, config, log, sources);
+  return count === 1
+    ? startSingleProcessService(config, logger, sources)
+    : startPrimary(count, config, logger, sources);
 }
 
 /** Platforms whose kernel distributes connections over all processes that listen on a port. */
@@ -54,10 +56,14 @@ function workerCount({ workers }: GatewayConfig): number {
   return sharingPlatforms.includes(platform()) ? availableParallelism() : 1;
 }
 
-async function startSingleProcessService(config: Config, log: Logger, sources: ConfigSources): Promise<StartedService> {
+async function startSingleProcessService(
+  config: Config,
+  logger: Logger,
+  sources: ConfigSources,
+): Promise<StartedService> {
   await using opened = new AsyncDisposableStack();
-  const { dependencies, keys } = await openDependencies(config, log, opened);
-  const points = await openPoints(config.gateway, log);
+  const { dependencies, keys } = await openDependencies(config, logger, opened);
+  const points = await openPoints(config.gateway, logger);
   opened.defer(() => points.stop());
   const gateway = await startSingleProcess(dependencies, points, config, sources);
   opened.defer(() => gateway.stop());
@@ -69,9 +75,9 @@ async function startSingleProcessService(config: Config, log: Logger, sources: C
   };
 }
 
-async function startWorker(primary: Primary, config: Config, log: Logger): Promise<StartedService> {
+async function startWorker(primary: Primary, config: Config, logger: Logger): Promise<StartedService> {
   await using opened = new AsyncDisposableStack();
-  const { dependencies, keys } = await openDependencies(config, log, opened);
+  const { dependencies, keys } = await openDependencies(config, logger, opened);
   opened.defer(async () => primary.handOver(await dependencies.metrics.getMetricsAsJSON()));
   const openPoints = pointsOfPrimary(primary.dialogue);
   const notifyWorkers: NotifyWorkers = (message) => primary.dialogue.notify(message);
@@ -101,22 +107,22 @@ async function startWorker(primary: Primary, config: Config, log: Logger): Promi
 async function startPrimary(
   count: number,
   config: Config,
-  log: Logger,
+  logger: Logger,
   sources: ConfigSources,
 ): Promise<StartedService> {
   const port = await freePort(config.gateway);
   const metrics = new Registry();
   metrics.setDefaultLabels({ service: serviceName, instance: instanceId({ ...config.gateway, port }) });
   await using opened = new AsyncDisposableStack();
-  const points = await openPoints(config.gateway, log);
+  const points = await openPoints(config.gateway, logger);
   opened.defer(() => points.stop());
   exposeCounting(metrics, points);
   const forWorkers = (one: Config): Config => ({ ...one, gateway: { ...one.gateway, port } });
-  const workers = await Workers.start(count, { config: forWorkers(config), points: points.open, metrics, log });
+  const workers = await Workers.start(count, { config: forWorkers(config), points: points.open, metrics, logger });
   opened.defer(() => workers.stop());
   const apply = (next: Config): Promise<void> => workers.apply(forWorkers(next));
-  const reload = new ConfigReload({ sources, config, apply, clock: systemClock, log, metrics });
-  const watch = await watchConfig(reload, sources, log);
+  const reload = new ConfigReload({ sources, config, apply, clock: systemClock, logger, metrics });
+  const watch = await watchConfig(reload, sources, logger);
   opened.defer(() => watch.stop());
   const admin = await startAdmin({
     config: reload,
@@ -151,11 +157,11 @@ async function startPrimary(
  * Counts rates in this process, or in Redis for all gateways that use it. Workers ask their primary, so only that
  * process needs the store.
  */
-async function openPoints({ rateLimit }: GatewayConfig, log: Logger): Promise<PointSource> {
+async function openPoints({ rateLimit }: GatewayConfig, logger: Logger): Promise<PointSource> {
   if (rateLimit.redis === undefined) return memoryPoints;
   // Loaded on demand: its library takes 100 ms.
   const { RedisPoints } = await import('./limits/redis-points.ts');
-  return await RedisPoints.open(rateLimit.redis, log);
+  return await RedisPoints.open(rateLimit.redis, logger);
 }
 
 /**
@@ -178,25 +184,25 @@ function freePort({ host, port }: GatewayConfig): Promise<number> {
 /** Opens what every process that handles requests needs. `opened` closes it. */
 async function openDependencies(
   config: Config,
-  log: Logger,
+  logger: Logger,
   opened: AsyncDisposableStack,
 ): Promise<{ dependencies: Omit<GatewayDependencies, 'openPoints' | 'notifyWorkers'>; keys: KeyFile }> {
   const { edgeKeyFile: path, rotateAfterMs } = config.secrets;
-  const keys = await KeyFile.open({ path, rotateAfterMs, clock: systemClock, log });
+  const keys = await KeyFile.open({ path, rotateAfterMs, clock: systemClock, log: logger });
   opened.defer(() => keys.stop());
   const instance = instanceId(config.gateway);
-  const tracing = await openTracing(config.tracing, { name: serviceName, instance }, log);
+  const tracing = await openTracing(config.tracing, { name: serviceName, instance }, logger);
   opened.defer(() => tracing?.stop());
   return {
     dependencies: {
       config: config.gateway,
       tracing,
-      openCredentials: (auth) => openCredentials(auth, { clock: systemClock, log }),
+      openCredentials: (auth) => openCredentials(auth, { clock: systemClock, logger }),
       edgeKeys: keys.identityKeys('edge-identity'),
       development: isDevelopment(config),
       clock: systemClock,
       random: systemRandom,
-      log,
+      logger,
       metrics: createMetrics(serviceName, instance),
     },
     keys,

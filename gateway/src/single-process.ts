@@ -28,10 +28,10 @@ export async function startSingleProcess(
 ): Promise<SingleProcessGateway> {
   await using opened = new AsyncDisposableStack();
   const gateway = await startGateway({ ...dependencies, openPoints: points.open });
-  const { clock, log, metrics, development } = dependencies;
+  const { clock, logger, metrics, development } = dependencies;
   exposeCounting(metrics, points);
   const apply = async ({ gateway: next }: Config): Promise<void> => (await gateway.prepare(next)).commit();
-  const config = new ConfigReload({ sources, config: whole, apply, clock, log, metrics });
+  const config = new ConfigReload({ sources, config: whole, apply, clock, logger, metrics });
   const admin = await startAdmin({
     config,
     development,
@@ -50,7 +50,7 @@ export async function startSingleProcess(
   });
   opened.defer(() => admin.stop());
   opened.defer(() => gateway.stop());
-  const watch = await watchConfig(config, sources, log);
+  const watch = await watchConfig(config, sources, logger);
   opened.defer(() => watch.stop());
   const running = opened.move();
   return {

@@ -12,7 +12,7 @@ let gateway: RunningGateway;
 const open: WebSocket[] = [];
 
 async function start(settings: Record<string, unknown> = {}): Promise<void> {
-  gateway = await startRunningGateway(settings);
+  gateway = await startRunningGateway(settings, 'proxy');
   gateway.web.upgradeWith(echoWebSocket);
 }
 

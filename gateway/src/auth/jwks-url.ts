@@ -10,7 +10,7 @@ export interface JwksUrlOptions {
   /** Milliseconds between two fetches. */
   readonly refreshMs: number;
   readonly clock: Clock;
-  readonly log: Logger;
+  readonly logger: Logger;
 }
 
 /**
@@ -95,20 +95,25 @@ export class JwksUrl implements TokenKeys, Stoppable {
   }
 
   async #refresh(): Promise<void> {
-    const { url, log } = this.#options;
+    const { url, logger } = this.#options;
     try {
       const text = await this.#fetch();
       this.#isStale = false;
       if (text === this.#text) return;
-      this.#keys = await parseForeignKeySet(text, url, (reason) => log.warn({ url, reason }, 'a token key is skipped'));
+      this.#keys = await parseForeignKeySet(text, url, (reason) =>
+        logger.warn({ url, reason }, 'a token key is skipped'),
+      );
       this.#text = text;
       this.#version++;
-      log.info({ url, keys: this.#keys.size }, 'the token keys of the issuer have changed');
+      logger.info({ url, keys: this.#keys.size }, 'the token keys of the issuer have changed');
     } catch (error) {
       if (this.#stop.signal.aborted) return;
       this.#isStale = true;
       const reason = error instanceof Error ? error.message : String(error);
-      log.error({ url, reason, keys: this.#keys.size }, 'cannot fetch the token keys; the previous ones remain valid');
+      logger.error(
+        { url, reason, keys: this.#keys.size },
+        'cannot fetch the token keys; the previous ones remain valid',
+      );
     }
   }
 

@@ -24,17 +24,17 @@ const noApiKeys: ApiKeySet = new Map();
 /** Throws `CONFIG_INVALID`, naming the file, when a file cannot be read or used. */
 export async function openCredentials(
   auth: GatewayConfig['auth'],
-  { clock, log }: { readonly clock: Clock; readonly log: Logger },
+  { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
 ): Promise<OpenCredentials> {
   await using opened = new AsyncDisposableStack();
-  const jwksFile = await JwksFile.open({ path: auth.jwksFile, log });
+  const jwksFile = await JwksFile.open({ path: auth.jwksFile, logger });
   opened.defer(() => jwksFile.stop());
   const { jwksUrl: url, jwksRefreshMs: refreshMs } = auth;
-  const jwksUrl = url === undefined ? undefined : await JwksUrl.open({ url, refreshMs, clock, log });
+  const jwksUrl = url === undefined ? undefined : await JwksUrl.open({ url, refreshMs, clock, logger });
   if (jwksUrl !== undefined) opened.defer(() => jwksUrl.stop());
-  const apiKeys = await openFile('API keys', auth.apiKeysFile, parseApiKeys, log);
+  const apiKeys = await openFile('API keys', auth.apiKeysFile, parseApiKeys, logger);
   opened.defer(async () => apiKeys?.stop());
-  const revocations = await openFile('revocation list', auth.revocationsFile, parseRevocations, log);
+  const revocations = await openFile('revocation list', auth.revocationsFile, parseRevocations, logger);
   opened.defer(async () => revocations?.stop());
   const running = opened.move();
   return {
@@ -63,8 +63,13 @@ async function openFile<Value>(
   what: string,
   path: string | undefined,
   parse: (text: string, path: string, before?: Value) => Value,
-  log: Logger,
+  logger: Logger,
 ): Promise<WatchedFiles<Value> | undefined> {
   if (path === undefined) return undefined;
-  return WatchedFiles.open({ what, paths: [path], parse: ([text = ''], before) => parse(text, path, before), log });
+  return WatchedFiles.open({
+    what,
+    paths: [path],
+    parse: ([text = ''], before) => parse(text, path, before),
+    log: logger,
+  });
 }

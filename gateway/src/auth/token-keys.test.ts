@@ -13,7 +13,7 @@ import { pino } from 'pino';
 import { JwksUrl } from './jwks-url.ts';
 import { JwksFile } from './token-keys.ts';
 
-const log = pino({ level: 'silent' });
+const logger = pino({ level: 'silent' });
 const pair = await generateKeyPair('EdDSA');
 const jwk = { ...(await exportJWK(pair.publicKey)), alg: 'EdDSA' };
 
@@ -28,7 +28,7 @@ describe('a file', () => {
 
   test('is reloaded when it changes; invalid contents change nothing', async () => {
     writeFileSync(path, setOf('a'));
-    const keys = await JwksFile.open({ path, log });
+    const keys = await JwksFile.open({ path, logger });
     try {
       assert.ok(keys.find('a'));
       writeFileSync(path, setOf('b'));
@@ -48,7 +48,7 @@ describe('a file', () => {
   test('that is missing is named in the error', async () => {
     const absent = join(folder, 'absent.json');
     await assert.rejects(
-      JwksFile.open({ path: absent, log }),
+      JwksFile.open({ path: absent, logger }),
       (error) => error instanceof GrapevineError && error.message.includes(absent),
     );
   });
@@ -79,7 +79,7 @@ describe('a URL', () => {
   async function openIssuer(at: number): Promise<JwksUrl> {
     await new Promise<void>((resolve) => issuer.listen(at, '127.0.0.1', resolve));
     const { port } = issuer.address() as AddressInfo;
-    return JwksUrl.open({ url: `http://127.0.0.1:${port}/jwks`, refreshMs: 3_600_000, clock, log });
+    return JwksUrl.open({ url: `http://127.0.0.1:${port}/jwks`, refreshMs: 3_600_000, clock, logger });
   }
 
   async function closeIssuer(): Promise<void> {

@@ -31,7 +31,7 @@ export function allTokenKeys(first: TokenKeys, second: TokenKeys): TokenKeys {
 
 export interface JwksFileOptions {
   readonly path: string;
-  readonly log: Logger;
+  readonly logger: Logger;
   /** Milliseconds between two checks of the file; 1,000 when absent. */
   readonly pollMs?: number;
 }
@@ -51,9 +51,9 @@ export class JwksFile implements TokenKeys, Stoppable {
   }
 
   /** Throws `CONFIG_INVALID`, naming the file, when it cannot be read or used. */
-  static async open({ path, ...options }: JwksFileOptions): Promise<JwksFile> {
+  static async open({ path, logger, ...options }: JwksFileOptions): Promise<JwksFile> {
     const parse = ([text = '']: readonly string[]): Promise<KeySet> => parseKeySet(text, path);
-    return new JwksFile(await WatchedFiles.open({ what: 'token keys', paths: [path], parse, ...options }));
+    return new JwksFile(await WatchedFiles.open({ what: 'token keys', paths: [path], parse, log: logger, ...options }));
   }
 
   get version(): number {

@@ -4,8 +4,9 @@ import { type ConfigChange, configChanges } from '@grapevine/shared/config/chang
 import { type ConfigProblem, type ConfigSources, checkConfig } from '@grapevine/shared/config/load.ts';
 import type { Config } from '@grapevine/shared/config/schema.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { exposeGauge } from '@grapevine/shared/scraped-metrics.ts';
 import type { Logger } from 'pino';
-import { Counter, Gauge, type Registry } from 'prom-client';
+import { Counter, type Registry } from 'prom-client';
 import { lostOptions, type WrittenConfig } from './lost-options.ts';
 import { gatewayPart, waitsForStart, withOptionsAtStart } from './options-at-start.ts';
 
@@ -36,7 +37,7 @@ export interface ConfigReloadOptions {
   /** Applies a configuration everywhere or nowhere. Throws `CONFIG_INVALID` when it cannot. */
   readonly apply: (config: Config) => Promise<void>;
   readonly clock: Clock;
-  readonly log: Logger;
+  readonly logger: Logger;
   readonly metrics: Registry;
 }
 
@@ -85,13 +86,13 @@ export class ConfigReload {
   }
 
   async #check(): Promise<ReloadReport> {
-    const { log } = this.#options;
+    const { logger } = this.#options;
     try {
       const report = await this.#apply(...this.#read());
       this.#last = report;
       this.#refused = undefined;
       this.#count.inc({ outcome: report.applied.length > 0 ? 'applied' : 'unchanged' });
-      log.info(
+      logger.info(
         report,
         report.applied.length > 0 ? 'the configuration has changed' : 'the configuration has not changed',
       );
@@ -100,7 +101,7 @@ export class ConfigReload {
       const problems = problemsOf(error);
       this.#refused = { at: new Date(this.#options.clock.wallMs()).toISOString(), problems };
       this.#count.inc({ outcome: 'refused' });
-      log.error({ problems }, 'the configuration was rejected; the previous one remains in use');
+      logger.error({ problems }, 'the configuration was rejected; the previous one remains in use');
       const lines = problems.map(({ place, message }) => `${place}: ${message}`);
       throw new GrapevineError('RELOAD_REFUSED', lines.join('\n'), {
         extensions: { problems, version: this.#last.version },
@@ -136,30 +137,21 @@ export class ConfigReload {
   }
 
   #expose(metrics: Registry): Counter<'outcome'> {
-    const registers = [metrics];
-    const version = (): number => this.#last.version;
-    const isRefused = (): boolean => this.#refused !== undefined;
-    new Gauge({
+    exposeGauge(metrics, {
       name: 'grapevine_gateway_config_version',
       help: 'Number of configurations used since the start.',
-      registers,
-      collect() {
-        this.set(version());
-      },
+      samples: () => [[{}, this.#last.version]],
     });
-    new Gauge({
+    exposeGauge(metrics, {
       name: 'grapevine_gateway_config_refused',
       help: '1 if the configuration file was rejected when it was last read, else 0.',
-      registers,
-      collect() {
-        this.set(isRefused() ? 1 : 0);
-      },
+      samples: () => [[{}, Number(this.#refused !== undefined)]],
     });
     return new Counter({
       name: 'grapevine_gateway_config_reloads_total',
       help: 'Reloads of the configuration, by result.',
       labelNames: ['outcome'],
-      registers,
+      registers: [metrics],
     });
   }
 }

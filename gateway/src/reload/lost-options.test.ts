@@ -34,8 +34,8 @@ async function outcomeOf(...texts: readonly string[]): Promise<{ current: Config
   const [first = ''] = texts;
   writeFileSync(file, first);
   const sources = { file, environment: {} };
-  const log = createLogger({ name: 'test', level: 'silent' });
-  const options = { sources, config: loadConfig(sources), clock: systemClock, log, metrics: new Registry() };
+  const logger = createLogger({ name: 'test', level: 'silent' });
+  const options = { sources, config: loadConfig(sources), clock: systemClock, logger, metrics: new Registry() };
   const reload = new ConfigReload({ ...options, apply: async () => {} });
   for (const next of texts.slice(1)) {
     writeFileSync(file, next);

@@ -5,13 +5,13 @@ import type { Logger } from 'pino';
 import type { ConfigReload } from './config-reload.ts';
 
 /** Reloads the configuration when its file has changed and the write is complete. */
-export async function watchConfig(config: ConfigReload, { file }: ConfigSources, log: Logger): Promise<Stoppable> {
+export async function watchConfig(config: ConfigReload, { file }: ConfigSources, logger: Logger): Promise<Stoppable> {
   const what = 'configuration file';
   if (file === undefined) return { name: what, stop: async () => {} };
   // Rejected configurations have already been logged, and are shown by the admin listener.
   const reload = (): void => void config.reload().catch(() => {});
   const parse = ([text = '']: readonly string[]): string => text;
-  const watched = await WatchedFiles.open({ what, paths: [file], parse, onRefused: reload, log });
+  const watched = await WatchedFiles.open({ what, paths: [file], parse, onRefused: reload, log: logger });
   watched.onChange(reload);
   return watched;
 }

@@ -90,3 +90,14 @@ test('long polls have routes of their own, which charts and alerts leave out', (
   assert.equal(routeOf('POST', '/grapevine.v1.Queues/Lease'), 'service-lease');
   assert.equal(routeOf('POST', '/grapevine.v1.Queues/Settle'), 'service-queues');
 });
+
+test('only the built-in routes for short calls use dispatch; the routes of users use proxy', () => {
+  const table = new RouteTable(loadConfig({ environment: {} }).gateway, { development: false });
+  const engineOf = (url, headers = {}) => table.find({ url, method: 'GET', headers }).route.engine;
+  for (const url of ['/web/graphql', '/mobile/v1/topics/a%2Fb/messages', '/mobile/v1/queues/a']) {
+    assert.equal(engineOf(url), 'dispatch', url);
+  }
+  for (const url of ['/console/', '/mobile/v1/docs', '/mobile/v1/sync']) assert.equal(engineOf(url), 'proxy', url);
+  assert.equal(engineOf('/web/graphql', { accept: 'text/event-stream' }), 'proxy');
+  assert.equal(routes.parse([{ name: 'own', path: '/**', upstream: 'web', scopes: 'public' }])[0].engine, 'proxy');
+});

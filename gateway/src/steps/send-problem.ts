@@ -11,7 +11,7 @@ import { rpcProtocolOf } from '../rpc/rpc-protocol.ts';
  * Returns an error handler that sends a problem document, or the same as an error of the client's RPC protocol. Errors of status 500 and
  * above are also logged, with their cause, except those that a stop of the gateway causes.
  */
-export function problemSender(log: Logger): (thrown: unknown, request: EdgeRequest, response: EdgeResponse) => void {
+export function problemSender(logger: Logger): (thrown: unknown, request: EdgeRequest, response: EdgeResponse) => void {
   return (thrown, request, response) => {
     const error = toGrapevineError(thrown);
     const { context } = request;
@@ -20,7 +20,7 @@ export function problemSender(log: Logger): (thrown: unknown, request: EdgeReque
     const isExpected = context.isStopping && error.code === 'UNAVAILABLE';
     if (error.status >= 500 && !isExpected) {
       const level = error.code === 'INTERNAL' ? 'error' : 'warn';
-      log[level](
+      logger[level](
         { requestId: context.requestId, upstream: context.tried.at(-1)?.url, code: error.code, err: error.cause },
         error.message,
       );

@@ -65,11 +65,11 @@ export const engines: readonly Engine[] = ['proxy', 'dispatch'];
 
 /**
  * Starts a real gateway on free ports with two recording upstreams. `settings` override the `gateway` section. `engine`
- * is used for all routes by HTTP/1.1; `credentials` replace those of the tests; `points` replace rates in real time.
+ * replaces that of all routes by HTTP/1.1; `credentials` replace those of the tests; `points` replace rates in real time.
  */
 export async function startRunningGateway(
   { upstreams, ...settings }: { upstreams?: object; [option: string]: unknown } = {},
-  engine: Engine = 'proxy',
+  engine?: Engine,
   credentials?: OpenCredentials,
   points = memoryPoints,
 ): Promise<RunningGateway> {
@@ -90,11 +90,13 @@ export async function startRunningGateway(
   };
   const whole = configSchema.parse(input);
   const parsed = whole.gateway;
-  const routes = parsed.routes.map((route) => (route.engine === 'http2' ? route : { ...route, engine }));
+  const routes = parsed.routes.map((route) =>
+    engine === undefined || route.engine === 'http2' ? route : { ...route, engine },
+  );
   const config = { ...parsed, routes };
   const clock = new ManualClock();
   const logs: LogLine[] = [];
-  const log = createLogger({
+  const logger = createLogger({
     name: 'gateway',
     level: 'info',
     destination: { write: (line) => void logs.push(JSON.parse(line) as LogLine) },
@@ -107,7 +109,7 @@ export async function startRunningGateway(
     development: true,
     clock,
     random: systemRandom,
-    log,
+    logger,
     metrics: new Registry(),
   };
   const gateway = await startSingleProcess(dependencies, points, { ...whole, gateway: config }, { environment: {} });

@@ -12,7 +12,7 @@ export type EdgeCertificates = WatchedFiles<SecureContextOptions>;
 /** Throws `CONFIG_INVALID` when a file cannot be read, or when the files do not match. */
 export function openEdgeCertificates(
   { certFile, keyFile, clientCaFile, minVersion }: EdgeTlsConfig,
-  log: Logger,
+  logger: Logger,
 ): Promise<EdgeCertificates> {
   const paths = [certFile, keyFile, ...(clientCaFile === undefined ? [] : [clientCaFile])];
   const parse = ([cert = '', key = '', ca]: readonly string[]): SecureContextOptions => {
@@ -22,5 +22,5 @@ export function openEdgeCertificates(
     createSecureContext(credentials);
     return credentials;
   };
-  return WatchedFiles.open({ what: 'certificates', paths, parse, decode: decodePem, log });
+  return WatchedFiles.open({ what: 'certificates', paths, parse, decode: decodePem, log: logger });
 }

@@ -19,10 +19,11 @@ export class GatewayCertificates implements Stoppable {
   }
 
   /** Throws `CONFIG_INVALID` when a file cannot be read, or when the files do not match. */
-  static async open({ tls, upstreamTls }: GatewayConfig, log: Logger): Promise<GatewayCertificates> {
-    const edge = tls === undefined ? undefined : await openEdgeCertificates(tls, log);
+  static async open({ tls, upstreamTls }: GatewayConfig, logger: Logger): Promise<GatewayCertificates> {
+    const edge = tls === undefined ? undefined : await openEdgeCertificates(tls, logger);
     try {
-      const upstreams = upstreamTls === undefined ? undefined : await MutualTls.open({ files: upstreamTls, log });
+      const upstreams =
+        upstreamTls === undefined ? undefined : await MutualTls.open({ files: upstreamTls, log: logger });
       return new GatewayCertificates(edge, upstreams);
     } catch (error) {
       await edge?.stop();

@@ -6,8 +6,9 @@ import type { Config } from '@grapevine/shared/config/schema.ts';
 import { type ErrorCode, isErrorCode } from '@grapevine/shared/errors/catalogue.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Stoppable } from '@grapevine/shared/lifecycle.ts';
+import { exposeGauge } from '@grapevine/shared/scraped-metrics.ts';
 import type { Logger } from 'pino';
-import { AggregatorRegistry, Gauge, type Registry } from 'prom-client';
+import { AggregatorRegistry, type Registry } from 'prom-client';
 import { z } from 'zod';
 import type { Purge } from '../cache/purge.ts';
 import type { CacheStatus } from '../cache/response-cache.ts';
@@ -47,13 +48,13 @@ export interface WorkersOptions {
   readonly points: OpenPointStore;
   /** Metrics of the primary itself. */
   readonly metrics: Registry;
-  readonly log: Logger;
+  readonly logger: Logger;
 }
 
 /** Runs the gateway's workers: starts them, replaces those that end, and combines their reports. */
 export class Workers implements Stoppable {
   readonly name = 'gateway workers';
-  readonly #log: Logger;
+  readonly #logger: Logger;
   readonly #points: PointBroker;
   readonly #metrics: Registry;
   readonly #ready = new Map<Worker, Dialogue>();
@@ -63,19 +64,15 @@ export class Workers implements Stoppable {
   #restarts = 0;
   #stopping = false;
 
-  private constructor({ config, points, metrics, log }: WorkersOptions) {
+  private constructor({ config, points, metrics, logger }: WorkersOptions) {
     this.#config = config;
     this.#points = new PointBroker(points);
     this.#metrics = metrics;
-    this.#log = log;
-    const running = (): number => this.running;
-    new Gauge({
+    this.#logger = logger;
+    exposeGauge(metrics, {
       name: 'grapevine_gateway_workers',
       help: 'Worker processes that handle requests.',
-      registers: [metrics],
-      collect() {
-        this.set(running());
-      },
+      samples: () => [[{}, this.running]],
     });
   }
 
@@ -182,7 +179,7 @@ export class Workers implements Stoppable {
     const { process: child } = worker;
     child.stderr?.on('data', (chunk: Buffer) => {
       errors = (errors + chunk.toString()).slice(-maxErrorChars);
-      if (this.#ready.has(worker)) this.#log.warn({ output: chunk.toString() }, 'a worker wrote to standard error');
+      if (this.#ready.has(worker)) this.#logger.warn({ output: chunk.toString() }, 'a worker wrote to standard error');
     });
     let sentConfig: Config | undefined;
     const answer = async (question: unknown): Promise<unknown> => {
@@ -222,14 +219,17 @@ export class Workers implements Stoppable {
     if (livedMs > stableAfterMs) this.#restarts = 0;
     while (!this.#stopping) {
       const pauseMs = backoffMs(restartBackoff, this.#restarts++);
-      this.#log.error({ worker: worker.id, livedMs: Math.round(livedMs), pauseMs }, 'a worker ended and is replaced');
+      this.#logger.error(
+        { worker: worker.id, livedMs: Math.round(livedMs), pauseMs },
+        'a worker ended and is replaced',
+      );
       await delay(pauseMs);
       if (this.#stopping) return;
       try {
         await this.#startOne();
         return;
       } catch (error) {
-        this.#log.error({ err: error }, 'a worker did not start');
+        this.#logger.error({ err: error }, 'a worker did not start');
       }
     }
   }
