@@ -118,7 +118,7 @@ async function store(
   const deadlineMs = clock.monotonicMs() + requestTimeoutMs;
   for (;;) {
     try {
-      const affinity = `${caller.identity.subject}\0stream`;
+      const affinity = caller.identity.subject;
       const { results, token } = await cluster.publish(caller, { messages, ...concern }, affinity);
       return results.map((result) => ({ result: { case: 'published', value: publishedView(result, token) } }));
     } catch (thrown) {

@@ -11,6 +11,8 @@ import { ada, clientFor, startClient, startScriptedNode } from './cluster-client
 import type { ClusterClient } from './cluster-client.ts';
 import { pause } from './pause.ts';
 
+/** The publishes with idempotency keys of different authors go to different nodes. */
+const author = (i: number) => ({ identity: { ...ada.identity, subject: `author ${i}` } });
 const draft = { topic: 't', body: 'hello' };
 const withCode = (code: ErrorCode) => (error: unknown) => error instanceof GrapevineError && error.code === code;
 const none = { items: [], next: null, token: encodeToken(new Map()) };
@@ -207,7 +209,9 @@ test('publishes with the same idempotency key go to the same node from every cli
   const [seed = ''] = cluster.seeds;
   const other = clientFor([seed]);
   const publish = async (by: ClusterClient, i: number): Promise<string> => {
-    const { results } = await by.publish(ada, { messages: [{ topic: 't', body: 'x', idempotencyKey: `key ${i}` }] });
+    const { results } = await by.publish(author(i), {
+      messages: [{ topic: 't', body: 'x', idempotencyKey: `key ${i}` }],
+    });
     return results[0]?.id ?? '';
   };
   /** Partitioned nodes know only the keys that they accepted themselves. */
@@ -225,6 +229,18 @@ test('publishes with the same idempotency key go to the same node from every cli
   await cluster.nodes[1]?.stop();
   for (const i of keys) assert.equal(await publish(client, i), await publish(other, i));
   await other.stop();
+});
+
+test('publishes of one author at the same moment share one request, with idempotency keys as without', async () => {
+  for (const hasKeys of [false, true]) {
+    await using under = await startClient();
+    const { client, cluster } = under;
+    const draft = (i: number) => ({ topic: 't', body: 'x', ...(hasKeys && { idempotencyKey: `key ${i}` }) });
+    await client.requireReachable();
+    await Promise.all(Array.from({ length: 30 }, (_, i) => client.publish(ada, { messages: [draft(i)] })));
+    const posts = cluster.nodes.flatMap(({ requests }) => requests.filter(({ method }) => method === 'POST'));
+    assert.equal(posts.length, 1);
+  }
 });
 
 test('avoids a node that is catching up, unless there is no other', async () => {
@@ -410,7 +426,7 @@ test('a publish with an unknown outcome is retried only with idempotency keys', 
   assert.equal(unknown, 1, 'the breaking node was tried');
   const before = breaking.asked.length;
   for (let i = 0; breaking.asked.length === before && i < 200; i++) {
-    await client.publish(ada, { messages: [{ ...draft, idempotencyKey: `k${i}` }] });
+    await client.publish(author(i), { messages: [{ ...draft, idempotencyKey: 'k' }] });
     await new Promise((resolve) => setTimeout(resolve, 5));
   }
   assert.ok(breaking.asked.length > before, 'the breaking node was tried with a key');

@@ -129,10 +129,11 @@ export class ClusterClient implements Stoppable {
   }
 
   /**
-   * One node accepts all messages, in order, or none; others may receive them in parts.
-   * Retries at another node only if the first one certainly did not store them, or if every
-   * message has an idempotency key. Publishes with the same key go to the same node while it is available, from every BFF, so that two nodes
-   * rarely accept the same key at the same time. With `affinity`, all requests with the same text do.
+   * One node accepts all messages, in order, or none; others may receive them in parts. Retries at another node only if the first one
+   * certainly did not store them, or if every message has an idempotency key.
+   *
+   * All publishes of an author that have keys go to the same node while it is available, from every BFF. They can then share requests, and
+   * two nodes rarely accept the same key at the same time. With `affinity`, all requests with the same text go to one node.
    *
    * With `requireAcks`, throws `TOO_FEW_COPIES` instead of returning an outcome that is not acknowledged. The messages are stored then, so each
    * needs an idempotency key that makes the retry safe.
@@ -146,10 +147,11 @@ export class ClusterClient implements Stoppable {
       const message = 'requireAcks: expected an idempotency key for every message, so that a retry is safe.';
       throw new GrapevineError('INVALID_ARGUMENT', message);
     }
-    const firstKey = request.messages.find(({ idempotencyKey }) => idempotencyKey !== undefined)?.idempotencyKey;
-    const preferred = affinity ?? (firstKey === undefined ? undefined : `${caller.identity.subject}\0${firstKey}`);
+    const hasKeys = request.messages.some(({ idempotencyKey }) => idempotencyKey !== undefined);
+    const preferred = affinity ?? (hasKeys ? caller.identity.subject : undefined);
     const { acks = 1, timeoutMs } = request;
-    const group = `${acks} ${acks > 1 ? timeoutMs : ''} ${firstKey === undefined ? '' : 'with keys'}`;
+    // A batch takes as long as its slowest publish, and one that repeats a key may have to wait for the first one.
+    const group = `${acks} ${acks > 1 ? timeoutMs : ''} ${hasKeys}`;
     const topics = request.messages.map(({ topic }) => topic);
     let response: CallResponse<PublishResponse | GrapevineError> | undefined;
     try {
