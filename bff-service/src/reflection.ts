@@ -8,7 +8,7 @@ import type {
   ServerReflectionResponseSchema,
 } from './generated/grpc/reflection/v1/reflection_pb.ts';
 
-type Answer = NonNullable<MessageInitShape<typeof ServerReflectionResponseSchema>['messageResponse']>;
+type MessageResponse = NonNullable<MessageInitShape<typeof ServerReflectionResponseSchema>['messageResponse']>;
 
 /** `grpc.reflection`: returns the schema of `services` to tools such as grpcurl. */
 export function reflectionService(services: readonly DescService[]): ServiceImpl<typeof ServerReflection> {
@@ -22,7 +22,7 @@ export function reflectionService(services: readonly DescService[]): ServiceImpl
   for (const file of files.values()) {
     for (const { typeName } of nestedTypes(file)) filesBySymbol.set(typeName, file);
   }
-  const answer = ({ messageRequest: { case: kind, value } }: ServerReflectionRequest): Answer => {
+  const respond = ({ messageRequest: { case: kind, value } }: ServerReflectionRequest): MessageResponse => {
     switch (kind) {
       case 'listServices':
         return {
@@ -45,14 +45,14 @@ export function reflectionService(services: readonly DescService[]): ServiceImpl
   return {
     async *serverReflectionInfo(requests) {
       for await (const request of requests) {
-        yield { validHost: request.host, originalRequest: request, messageResponse: answer(request) };
+        yield { validHost: request.host, originalRequest: request, messageResponse: respond(request) };
       }
     },
   };
 }
 
 /** Returns the file with all files that it imports, so that one response is enough. */
-function fileResponse(file: DescFile | undefined, name: string): Answer {
+function fileResponse(file: DescFile | undefined, name: string): MessageResponse {
   if (file === undefined) return notFound(name);
   const needed = new Set<DescFile>();
   const add = (one: DescFile): void => {
@@ -64,6 +64,6 @@ function fileResponse(file: DescFile | undefined, name: string): Answer {
   return { case: 'fileDescriptorResponse', value: { fileDescriptorProto } };
 }
 
-function notFound(name: string): Answer {
+function notFound(name: string): MessageResponse {
   return { case: 'errorResponse', value: { errorCode: Code.NotFound, errorMessage: `There is no ${name}.` } };
 }

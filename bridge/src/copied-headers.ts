@@ -1,4 +1,5 @@
 import type { Job } from '@grapevine/client/connect.ts';
+import type { Draft, EveryField } from '@grapevine/shared/contracts/message.ts';
 import {
   groupHeader,
   jobAuthorHeader,
@@ -22,7 +23,7 @@ export const copyHeaders = {
   digest: 'grapevine-digest',
   /** JSON with what other systems cannot hold in a header. */
   others: 'grapevine-others',
-} as const;
+} as const satisfies EveryField<Omit<Draft, 'body' | 'headers' | 'idempotencyKey'>>;
 
 type Headers = Readonly<Record<string, string>>;
 

@@ -23,7 +23,6 @@ export function publishHandlers(
       requireScope(identity, scope);
       return decodeBody(operations.publish, request);
     },
-    canJoin: () => false,
     serve: async (identity, [request]) => [await publish(service, identity, request)],
   };
   return {

@@ -36,8 +36,8 @@ export interface BatchRoute<Request, Decoded> {
   readonly path: string;
   /** Throws if the request is invalid or forbidden. */
   decode(identity: Identity, request: Request): Decoded;
-  /** Whether the next request of the same caller can join a run. */
-  canJoin(run: Run<Decoded>, next: Decoded): boolean;
+  /** Whether the next request of the same caller can join a run. Default: each is served by itself. */
+  canJoin?(run: Run<Decoded>, next: Decoded): boolean;
   /** Resolves with the outcome of each request. A rejection applies to all. */
   serve(identity: Identity, run: Run<Decoded>): Promise<readonly Outcome[]>;
 }
@@ -67,7 +67,7 @@ export async function respondToEach<Request extends BatchedRequest, Decoded>(
       const decoded = route.decode(identity, request);
       const last = runs.at(-1);
       const follows = last?.identity === identity && last.start + last.run.length === i;
-      if (follows && route.canJoin(last.run, decoded)) last.run.push(decoded);
+      if (follows && route.canJoin?.(last.run, decoded) === true) last.run.push(decoded);
       else runs.push({ identity, start: i, run: [decoded] });
     } catch (thrown) {
       outcomes[i] = { thrown };

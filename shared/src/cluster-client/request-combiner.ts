@@ -6,7 +6,7 @@ import { operations } from '../contracts/operations.ts';
 import { publishBatchResponseSchema } from '../contracts/publish-batch.ts';
 import { requestIdHeader } from '../http/problem-handler.ts';
 import { parseTraceparent, sampledFlag, traceparentHeader } from '../tracing/traceparent.ts';
-import type { ChannelRequest, ChannelResponse } from './node-channel.ts';
+import type { ChannelRequest, ChannelResponse } from './json-call.ts';
 import { NodeFailure } from './node-failure.ts';
 
 /**

@@ -1,0 +1,57 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { publishRequestSchema } from '@grapevine/shared/contracts/publish.ts';
+import { Publisher } from './publisher.ts';
+
+/** A publisher whose replica stores everything at once. `steps` has the bodies that reached the replica together. */
+function startPublisher() {
+  const steps: string[][] = [];
+  let size = 0;
+  const place = () => ({ id: `id-${size}`, seq: size++, hlc: '0'.repeat(16) });
+  const settle = ({ ticket, drafts = [] }) => {
+    const placements = drafts.map(place);
+    publisher.finish({ type: 'settled', ticket, placements, heldBy: 1, acknowledged: true, keysSettled: true });
+  };
+  const publisher = new Publisher({
+    origin: '0'.repeat(32),
+    views: { byIdempotencyKey: () => undefined },
+    maxBodyBytes: 10,
+    after: () => () => {},
+    step: ({ type, orders, order }) => {
+      if (type === 'await-holders') return settle(order);
+      steps.push(orders.flatMap(({ drafts }) => drafts.map(({ body }) => String(body))));
+      orders.forEach(settle);
+    },
+  });
+  const publish = (author, ...messages) =>
+    publisher.publish(
+      author,
+      publishRequestSchema.parse({ messages: messages.map((one) => ({ topic: 't', ...one })) }),
+    );
+  return { publish, steps };
+}
+
+test('publishes of one moment reach the replica together and in order, with keys or without, and each key once', async () => {
+  const { publish, steps } = startPublisher();
+  const outcomes = await Promise.all([
+    publish('ann', { body: 'a' }),
+    publish('ann', { body: 'b', idempotencyKey: 'k' }, { body: 'b again', idempotencyKey: 'k' }),
+    publish('ann', { body: 'b again', idempotencyKey: 'k' }, { body: 'c' }),
+    publish('bob', { body: 'd', idempotencyKey: 'k' }),
+  ]);
+  assert.deepEqual(steps, [['a', 'b', 'c', 'd']]);
+  assert.deepEqual(
+    outcomes.map(({ results }) => results.map(({ seq, duplicate }) => (duplicate ? `${seq} again` : seq))),
+    [[0], [1, '1 again'], ['1 again', 2], [3]],
+  );
+});
+
+test('a publish that cannot be stored never reaches the replica, and leaves its keys free', async () => {
+  const { publish, steps } = startPublisher();
+  const valid = { body: 'a', idempotencyKey: 'k' };
+  const tooLarge = { code: 'PAYLOAD_TOO_LARGE', extensions: { message: 1 } };
+  await assert.rejects(publish('ann', valid, { body: 'x'.repeat(11) }), tooLarge);
+  await assert.rejects(publish('a'.repeat(10_000), valid), { code: 'INVALID_ARGUMENT' });
+  assert.equal((await publish('ann', valid)).results[0].duplicate, false);
+  assert.deepEqual(steps, [['a']]);
+});
