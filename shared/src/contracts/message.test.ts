@@ -37,17 +37,16 @@ test('the log can store every draft that the schema accepts', () => {
         .tuple(fc.constantFrom('a', 'A', 'é', '\ud800'), fc.constantFrom(1, ...lengths))
         .map(([one, n]) => one.repeat(n)),
     );
-  const drafts = fc.record(
-    {
-      topic: fc.oneof(fc.constant('a'), text(200, 201)),
-      body: fc.constant(''),
-      contentType: text(126, 127).map((subtype) => `a/${subtype}`),
-      key: text(128, 256, 257),
-      idempotencyKey: text(64, 128, 129),
-      headers: fc.dictionary(text(64, 65), text(512, 1_024, 1_025), { maxKeys: 1 }),
-    },
-    { requiredKeys: ['topic', 'body'] },
-  );
+  const values = {
+    topic: fc.oneof(fc.constant('a'), text(200, 201)),
+    body: fc.constant(''),
+    contentType: text(126, 127).map((subtype) => `a/${subtype}`),
+    key: text(128, 256, 257),
+    idempotencyKey: text(64, 128, 129),
+    headers: fc.dictionary(text(64, 65), text(512, 1_024, 1_025), { maxKeys: 1 }),
+  };
+  assert.deepEqual(Object.keys(values).toSorted(), Object.keys(draftSchema.shape).toSorted(), 'every field is tested');
+  const drafts = fc.record(values, { requiredKeys: ['topic', 'body'] });
   const accepted = fc
     .sample(drafts, { numRuns: 3_000, seed: 1 })
     .flatMap((one) => draftSchema.safeParse(one).data ?? []);
