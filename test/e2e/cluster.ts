@@ -33,6 +33,8 @@ export interface ClusterOptions {
   readonly single?: boolean;
   /** Settings, such as `GRAPEVINE_GATEWAY__DRAIN_MS`. */
   readonly environment?: Readonly<Record<string, string>>;
+  /** The folder of the checkout whose programs run. Default: this checkout. */
+  readonly checkout?: string;
 }
 
 const defaultNodes = 3;
@@ -86,13 +88,14 @@ export class Cluster {
     nodes = single ? undefined : defaultNodes,
     basePort,
     environment = {},
+    checkout,
   }: ClusterOptions & { readonly basePort: number }) {
     this.dataDir = dataDir;
     this.basePort = basePort;
     const flags = ['--data-dir', dataDir, '--base-port', `${basePort}`, '--json'];
     if (nodes !== undefined) flags.push('--nodes', `${nodes}`);
     if (single) flags.push('--single');
-    const { child, ended } = spawnGrapevine(['up', ...flags], environment);
+    const { child, ended } = spawnGrapevine(['up', ...flags], environment, checkout);
     this.#child = child;
     this.ended = ended.then((ending) => {
       this.#ending = ending;
