@@ -9,6 +9,7 @@ import { z } from 'zod';
 import { until } from '../../fixtures/until.ts';
 import { MobileClient, request, WebClient } from '../clients.ts';
 import type { NodeApi } from '../node-api.ts';
+import { webSocketOf } from '../subscriptions/subscribers.ts';
 
 export interface Target {
   readonly gateway: string;
@@ -65,10 +66,10 @@ export async function replicateAndErase({ gateway, token, nodes }: Target, topic
   for (const node of nodes) await until(`${node.name} erases`, async () => (await node.topic(topic)).length === 0);
 }
 
-/** Subscribes by WebSocket, publishes a batch, and reads pages, the state and a proof. */
+/** Subscribes, publishes a batch, and reads pages, the state and a proof. */
 export async function useLibrary(grapevine: Grapevine, topic: string): Promise<void> {
-  const subscription = grapevine.subscribe(topic);
-  await subscription.ready;
+  // The library of 0.2.0 does not tell when a subscription has started.
+  const subscription = grapevine.subscribe(topic, { since: (await grapevine.messages(topic)).consistencyToken });
   const results = await grapevine.publishAll([1, 2, 3].map((n) => ({ topic, body: { n }, key: `${n % 2}`, headers })));
   const ids = results.map(({ id, error }) => id ?? assert.fail(error));
   const received = [];
@@ -83,6 +84,25 @@ export async function useLibrary(grapevine: Grapevine, topic: string): Promise<v
   }
   assert.deepEqual((await grapevine.state(topic)).messages.get('1')?.body, { n: 3 });
   assert.partialDeepStrictEqual(await grapevine.proof(ids[0] ?? ''), { id: ids[0] });
+}
+
+/** Subscribes with graphql-ws, as a browser does. */
+export async function useWebSocket({ gateway, token }: Target, topic: string): Promise<void> {
+  const web = new WebClient(gateway, token);
+  const schema = z.object({ messages: z.object({ consistencyToken: z.string() }) });
+  const query = 'query ($topic: String!) { messages(topic: $topic) { consistencyToken } }';
+  const since = (await web.query(schema, query, { topic })).messages.consistencyToken;
+  const socket = webSocketOf({ gateway, tokens: { web: token } });
+  try {
+    const results = socket.subscribe({ topic, since });
+    for (const key of ['first', 'second']) {
+      const [{ id }, { value }] = await Promise.all([web.publish({ topic, body, key }), results.next()]);
+      assert.partialDeepStrictEqual(value, { data: { messageAdded: { message: { id } } } });
+    }
+    await results.return?.();
+  } finally {
+    socket.dispose();
+  }
 }
 
 /** Works on an ordered queue whose second job fails until it becomes a dead letter. */

@@ -21,10 +21,13 @@ import {
   untilBffsRespond,
   useGrpc,
   useLibrary,
+  useWebSocket,
   workOnQueue,
 } from './features.ts';
 import { MixedCluster } from './mixed-cluster.ts';
 
+/** Deadline for one feature on a busy machine, in milliseconds: a subscription that misses a message would wait for ever. */
+const checkMs = 90_000;
 const released = releasedCheckout();
 const nodes = ['node-1', 'node-2', 'node-3'];
 const bffs = ['bff-web', 'bff-mobile', 'bff-service'];
@@ -71,7 +74,6 @@ before(async () => {
 async function startApplication(library: Grapevine) {
   const [acknowledged, received, errors] = [[], [], []] as [string[], string[], unknown[]];
   const subscription = library.subscribe('steady');
-  await subscription.ready;
   let isOver = false;
   const publish = async () => {
     for await (const _ of ticks(200)) {
@@ -94,12 +96,15 @@ for (const [index, [name, checkout, processes]] of steps.entries()) {
   test(name, async (t) => {
     for (const process of processes) await cluster.run(process, checkout);
     await untilBffsRespond(target);
-    await t.test(`${name}: REST and GraphQL`, () => publishAndRead(target, `step-${index}/http`));
-    await t.test(`${name}: gRPC`, () => useGrpc(target, `step-${index}/grpc`));
-    await t.test(`${name}: replication and erasure`, () => replicateAndErase(target, `step-${index}/nodes`));
+    const check = (what: string, use: (topic: string) => Promise<void>) =>
+      t.test(`${name}: ${what}`, { timeout: checkMs }, () => use(`step-${index}/${what.replaceAll(' ', '-')}`));
+    await check('REST and GraphQL', (topic) => publishAndRead(target, topic));
+    await check('WebSocket', (topic) => useWebSocket(target, topic));
+    await check('gRPC', (topic) => useGrpc(target, topic));
+    await check('replication and erasure', (topic) => replicateAndErase(target, topic));
     for (const [age, library] of Object.entries(libraries)) {
-      await t.test(`${name}: the ${age} library`, () => useLibrary(library, `step-${index}/${age}`));
-      await t.test(`${name}: a queue of the ${age} library`, () => workOnQueue(library, `step-${index}/${age}-jobs`));
+      await check(`the ${age} library`, (topic) => useLibrary(library, topic));
+      await check(`a queue of the ${age} library`, (topic) => workOnQueue(library, topic));
     }
   });
 }

@@ -4,7 +4,6 @@ import { createClient as createSseClient } from 'graphql-sse';
 import { createClient as createWsClient } from 'graphql-ws';
 import { WebSocket } from 'ws';
 import { z } from 'zod';
-import type { Cluster } from '../cluster.ts';
 
 const query = `subscription ($topic: String!, $since: String) {
   messageAdded(topic: $topic, since: $since) { message { id origin seq } consistencyToken }
@@ -18,6 +17,11 @@ const resultSchema = z.object({
   }),
 });
 
+interface Access {
+  readonly gateway: string;
+  readonly tokens: { readonly web: string };
+}
+
 type Results = AsyncIterableIterator<unknown>;
 type Subscribe = (variables: Record<string, unknown>) => Results;
 
@@ -28,7 +32,7 @@ export interface Transport {
   dispose(): void;
 }
 
-export function eventsOf({ gateway, tokens }: Cluster): Transport {
+export function eventsOf({ gateway, tokens }: Access): Transport {
   const client = createSseClient({
     url: `${gateway}/web/graphql`,
     headers: { authorization: `Bearer ${tokens.web}` },
@@ -41,7 +45,7 @@ export function eventsOf({ gateway, tokens }: Cluster): Transport {
   };
 }
 
-export function webSocketOf({ gateway, tokens }: Cluster): Transport {
+export function webSocketOf({ gateway, tokens }: Access): Transport {
   // Like a browser, which cannot set headers: sends the token as a second subprotocol.
   class WithToken extends WebSocket {
     constructor(address: string, protocol: string) {
