@@ -31,7 +31,7 @@ test('files share a process, but not their hooks and mocks', async () => {
 for (const [fault, content, expected] of [
   ['a failing test', `test('sum', () => { throw new Error('wrong'); });`, /✖ 0\.mjs:2 sum\n {2}Error: wrong/],
   ['a failing hook', `test('a', () => {}); after(() => { throw new Error('wrong'); });`, /Error: wrong/],
-  ['a skipped test', `test.skip('later', () => {});`, /✖ 0\.mjs:2 later\n {2}skipped/],
+  ['a skipped test', `test('later', { ${'skip'}: true }, () => {});`, /✖ 0\.mjs:2 later\n {2}skipped/],
   ['a file without tests', '', /declares no test/],
   ['an error while it loads', `test('a', () => {}); throw new Error('wrong');`, /✖ 0\.mjs\n {2}Error: wrong/],
   ['an error after its test', `test('a', () => { setTimeout(() => { throw new Error('late'); }, 10); });`, /late/],
