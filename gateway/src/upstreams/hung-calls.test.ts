@@ -26,6 +26,8 @@ async function startUpstream(t) {
     outer.pipe(inner).on('data', (bytes) => upstream.hangs || outer.write(bytes));
     for (const socket of [outer, inner]) socket.on('error', () => {});
     outer.on('close', () => inner.destroy());
+    // Otherwise it would not read the end of a connection that the server has closed first, and keep the process alive.
+    inner.on('close', () => outer.resume());
   });
   for (const one of [server, relay]) {
     await once(one.listen(0, '127.0.0.1'), 'listening');
