@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { root } from './runner/test-files.ts';
+import { checkCircles } from './tidy/circles.ts';
 import { checkDeadFiles, checkFileNames } from './tidy/files.ts';
 import { checkBrowserCode, checkCores, checkLayering, checkProcessUse } from './tidy/layering.ts';
 import { checkDependencies, checkVersions } from './tidy/packages.ts';
@@ -26,6 +27,16 @@ const rules: readonly {
       'gateway/src/good.ts': "import { z } from '@grapevine/shared/b.ts';",
     },
     found: [/^gateway\/src\/a\.ts:1: gateway must not import/, /^shared\/src\/b\.ts:2: shared must not import/],
+  },
+  {
+    name: 'imports form no circles',
+    check: checkCircles,
+    broken: {
+      'gateway/src/a.ts': "import { b } from './b.ts';\nimport { c } from './c.ts';",
+      'gateway/src/b.ts': "import type { A } from './a.ts';\nimport { c } from './c.ts';",
+      'gateway/src/c.ts': '',
+    },
+    found: [/^gateway\/src\/a\.ts → gateway\/src\/b\.ts → gateway\/src\/a\.ts: a circle/],
   },
   {
     name: 'cores use no I/O, clocks, randomness or timers',
