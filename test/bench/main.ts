@@ -11,6 +11,7 @@ import { type Benchmark, measure, meetsTargets, printed, type Report } from './h
 import { memory } from './memory.ts';
 import { type BenchOptions, help, readOptions } from './options.ts';
 import { patternsCost } from './patterns.ts';
+import { previousRelease } from './previous-release.ts';
 import { publish } from './publish.ts';
 import { publishPath } from './publish-path.ts';
 import { queue } from './queue.ts';
@@ -30,6 +31,7 @@ const benchmarks: readonly Benchmark[] = [
   graphql,
   memory,
   patternsCost,
+  previousRelease,
   publish,
   publishPath,
   queue,

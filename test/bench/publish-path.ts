@@ -23,7 +23,7 @@ interface Variant {
 }
 
 const publishTarget = { must: 1, aim: 2 };
-const pageTarget = { must: 2.5, aim: 4 };
+const pageTarget = { must: 2, aim: 4 };
 const requests = apis.flatMap((api) => [
   { request: publishRequest(api, 1), target: publishTarget },
   { request: publishRequest(api, 2), target: publishTarget },

@@ -6,9 +6,14 @@ export interface PathRequest {
   readonly method: 'GET' | 'POST';
   readonly path: string;
   readonly body?: string;
+  readonly headers?: Readonly<Record<string, string>>;
+  /** What replaces `placeholder` in each request: a text that no other request has, or these in turn. */
+  readonly values?: 'unique' | readonly string[];
   /** The callers, who take turns. Default: 100 who may read and write everything. */
   readonly tokens?: readonly string[];
 }
+
+export const placeholder = 'PLACEHOLDER';
 
 export const apis = ['mobile', 'web'] as const;
 export type Api = (typeof apis)[number];
@@ -50,20 +55,23 @@ function graphql(name: string, query: string, variables: object): PathRequest {
 
 const usualTokens = bearerTokens(100);
 
-/** Returns a wrk script that sends `request` for its callers in turn. The requests are formatted once, so that wrk needs little CPU time. */
-export function wrkScript({ method, path, body, tokens = usualTokens }: PathRequest): string {
-  const text = body === undefined ? '' : `, [==[${body}]==]`;
-  const type = body === undefined ? '' : ', ["Content-Type"] = "application/json"';
-  return `local requests, at = {}, 0
-function init(args)
-  for token in ("${tokens.join(' ')}"):gmatch("%S+") do
-    local headers = { Host = "127.0.0.1", Authorization = "Bearer " .. token${type} }
-    requests[#requests + 1] = wrk.format("${method}", "${path}", headers${text})
-  end
-end
+/** Returns a wrk script that sends `request` for its callers in turn. Requests that do not vary are formatted once, so that wrk needs little CPU time. */
+export function wrkScript({ method, path, body, headers, values, tokens = usualTokens }: PathRequest): string {
+  const all = { Host: '127.0.0.1', ...(body === undefined ? {} : { 'Content-Type': 'application/json' }), ...headers };
+  const fields = Object.entries(all).map(([name, value]) => `["${name}"] = fill("${value}")`);
+  const next = values === 'unique' ? `"${crypto.randomUUID()}-" .. at` : 'values[at % #values + 1]';
+  return `local tokens, values, formatted, at = {}, {}, {}, 0
+for token in ("${tokens.join(' ')}"):gmatch("%S+") do tokens[#tokens + 1] = token end
+for value in ("${Array.isArray(values) ? values.join(' ') : '-'}"):gmatch("%S+") do values[#values + 1] = value end
+local function fill(text) return (text:gsub("${placeholder}", ${next})) end
 function request()
-  at = at % #requests + 1
-  return requests[at]
+  at = at + 1
+  local token = tokens[at % #tokens + 1]
+  if ${values !== undefined} or not formatted[token] then
+    local headers = { Authorization = "Bearer " .. token, ${fields.join(', ')} }
+    formatted[token] = wrk.format("${method}", fill("${path}"), headers${body === undefined ? '' : `, fill([==[${body}]==])`})
+  end
+  return formatted[token]
 end
 `;
 }

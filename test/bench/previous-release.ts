@@ -1,0 +1,56 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { releasedCheckout } from '../fixtures/released-checkout.ts';
+import type { Benchmark, Contender } from './harness.ts';
+import { type DefaultCluster, startDefaultCluster } from './publish-path/default-cluster.ts';
+import { putLoad } from './publish-path/load.ts';
+import { changeHistory, userRequestNames, userRequests } from './publish-path/user-requests.ts';
+
+const release = 'release 0.2.0';
+/** A request may take a quarter more CPU time than with the release. */
+const budget = { against: release, must: 0.8, aim: 1 };
+const clients = 64;
+/** Duration of one measurement in seconds, and requests of each kind after which the compilers of all processes have optimized their code. */
+const complete = { seconds: 3, warmUpRequests: 20_000 };
+const short = { seconds: 2, warmUpRequests: 5_000 };
+
+/** What the requests of users cost in the default cluster, compared with the last release. */
+export const previousRelease: Benchmark = {
+  name: 'previous-release',
+  title: `default cluster, ${clients} clients, CPU time of all processes`,
+  figures: userRequestNames.map((what) => ({ what, unit: 'µs', better: 'lower', targets: [budget] })),
+  rounds: 5,
+  prepare: async (quick) => {
+    const { seconds, warmUpRequests } = quick ? short : complete;
+    const folder = mkdtempSync(join(tmpdir(), 'grapevine-bench-'));
+    const load = { clients, seconds, scriptFile: join(folder, 'load.lua') };
+    const clusters = [
+      await startDefaultCluster('grapevine', join(folder, 'ours')),
+      await startDefaultCluster(release, join(folder, 'released'), releasedCheckout()),
+    ];
+    const contenderOf = async (cluster: DefaultCluster): Promise<Contender> => {
+      const requests = await userRequests(cluster);
+      const measure = async (part: number) => {
+        const request = requests[part];
+        if (request === undefined) throw new RangeError(`Expected a part below ${requests.length}, found ${part}.`);
+        await changeHistory(cluster);
+        return putLoad(cluster, request, load);
+      };
+      for (const part of requests.keys()) {
+        for (let made = 0; made < warmUpRequests; ) made += (await measure(part)).requests;
+      }
+      return { name: cluster.name, run: async (part) => [(await measure(part)).cpu] };
+    };
+    const contenders: Contender[] = [];
+    for (const cluster of clusters) contenders.push(await contenderOf(cluster));
+    return {
+      parts: userRequestNames.length,
+      contenders,
+      close: async () => {
+        for (const cluster of clusters) await cluster.close();
+        rmSync(folder, { recursive: true });
+      },
+    };
+  },
+};
