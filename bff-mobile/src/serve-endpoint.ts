@@ -1,6 +1,6 @@
 import { parse as parseQuery } from 'node:querystring';
 import type { Middleware } from '@grapevine/shared/http/bff-server.ts';
-import { closeSignal } from '@grapevine/shared/http/disconnect-signal.ts';
+import { closeSignal } from '@grapevine/shared/http/close-signal.ts';
 import { parseInput } from '@grapevine/shared/http/parse.ts';
 import { requestIdOf } from '@grapevine/shared/http/problem-handler.ts';
 import { readJson } from '@grapevine/shared/http/read-json.ts';

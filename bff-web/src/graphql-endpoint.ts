@@ -3,7 +3,7 @@ import type { Clock } from '@grapevine/shared/clock.ts';
 import { decodeToken, joinTokens } from '@grapevine/shared/contracts/consistency-token.ts';
 import { consistencyHeader, costHeader } from '@grapevine/shared/contracts/headers.ts';
 import type { Middleware } from '@grapevine/shared/http/bff-server.ts';
-import { closeSignal } from '@grapevine/shared/http/disconnect-signal.ts';
+import { closeSignal } from '@grapevine/shared/http/close-signal.ts';
 import { requestIdOf } from '@grapevine/shared/http/problem-handler.ts';
 import { deadlineOf } from '@grapevine/shared/http/time-left.ts';
 import type { IdentityVerifier } from '@grapevine/shared/identity/identity.ts';

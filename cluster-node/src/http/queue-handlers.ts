@@ -1,7 +1,7 @@
 import { encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
 import type { queueOperations } from '@grapevine/shared/contracts/operations.ts';
 import { leaseCallHeader, leaseCallSchema } from '@grapevine/shared/contracts/queue-api.ts';
-import { closeSignal } from '@grapevine/shared/http/disconnect-signal.ts';
+import { closeSignal } from '@grapevine/shared/http/close-signal.ts';
 import { parseInput } from '@grapevine/shared/http/parse.ts';
 import type { LeaseWait, QueueService } from '../queue-driver/queue-service.ts';
 import type { Exchange, Handlers } from './dispatcher.ts';

@@ -51,19 +51,10 @@ export function sendProblem(
   response.end(request.method === 'HEAD' ? undefined : body);
 }
 
-/** Converts an error that a request handler threw into one of the catalogue. Express and its body parser have their own errors for bad requests. */
+/** Converts an error that a request handler threw into one of the catalogue. Express has its own errors for bad requests, such as a malformed path. */
 export function errorOf(thrown: unknown): GrapevineError {
   if (!(thrown instanceof Error) || thrown instanceof GrapevineError) return toGrapevineError(thrown);
-  const { type, status, encoding, limit } = thrown as Error & Readonly<Record<string, unknown>>;
-  if (type === 'entity.too.large') {
-    return new GrapevineError('PAYLOAD_TOO_LARGE', `The body is larger than ${String(limit)} bytes.`);
-  }
-  if (type === 'encoding.unsupported') {
-    return new GrapevineError(
-      'UNSUPPORTED_MEDIA_TYPE',
-      `Expected a body without Content-Encoding, found ${String(encoding)}.`,
-    );
-  }
+  const status = 'status' in thrown ? thrown.status : undefined;
   if (typeof status === 'number' && status >= 400 && status < 500)
     return new GrapevineError('BAD_REQUEST', `${thrown.message}.`);
   return toGrapevineError(thrown);

@@ -1,11 +1,12 @@
+import { isUtf8 } from 'node:buffer';
 import type { IncomingMessage } from 'node:http';
 import { GrapevineError } from '../errors/grapevine-error.ts';
-import { parseJson } from './parse-json.ts';
 
 const json = ['application/json'];
+const byteOrderMark = '\ufeff';
 
 /**
- * Reads and parses the JSON body of a request. Throws `PAYLOAD_TOO_LARGE` above `maxBytes`, `INVALID_JSON` like `parseJson`, and
+ * Reads and parses the JSON body of a request. Throws `PAYLOAD_TOO_LARGE` above `maxBytes`, `INVALID_JSON` for invalid JSON or UTF-8, and
  * `UNSUPPORTED_MEDIA_TYPE` for a compressed body or a content type that is not one of `mediaTypes`: browsers send some other types from
  * forms of any page without a preflight request (CSRF).
  */
@@ -45,4 +46,18 @@ function readBody(request: IncomingMessage, maxBytes: number): Promise<Buffer> {
       else reject(new GrapevineError('PAYLOAD_TOO_LARGE', `The body is larger than ${maxBytes} bytes.`));
     });
   });
+}
+
+/** Rejects bytes that are not valid UTF-8, which would otherwise be replaced by other characters. */
+function parseJson(bytes: Buffer): unknown {
+  if (bytes.length === 0) throw new GrapevineError('INVALID_JSON', 'Expected a JSON body, found none.');
+  const text = bytes.toString();
+  if (text.includes('\ufffd') && !isUtf8(bytes))
+    throw new GrapevineError('INVALID_JSON', 'Expected UTF-8, found malformed bytes.');
+  try {
+    return JSON.parse(text.startsWith(byteOrderMark) ? text.slice(1) : text);
+  } catch (error) {
+    const reason = error instanceof Error ? error.message : String(error);
+    throw new GrapevineError('INVALID_JSON', `The body is not valid JSON: ${reason}.`, { cause: error });
+  }
 }

@@ -1,17 +1,4 @@
-import type { ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-
-/**
- * Returns a signal that is aborted if the connection closes before the response is complete. Afterwards nothing needs the signal any more, and
- * aborting it would take longer than parsing a small request.
- */
-export function disconnectSignal(response: ServerResponse): AbortSignal {
-  const disconnected = new AbortController();
-  response.once('close', () => {
-    if (!response.writableFinished) disconnected.abort();
-  });
-  return disconnected.signal;
-}
 
 const closeSignals = new WeakMap<Socket, AbortSignal>();
 
