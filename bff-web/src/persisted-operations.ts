@@ -38,8 +38,9 @@ export class PersistedOperations {
   }
 
   /**
-   * Returns `request`, whose members need not be validated yet, with the document for its hash. Throws `PERSISTED_QUERY_NOT_FOUND` for an unknown hash, `OPERATION_NOT_ALLOWED` for a
-   * document that is not in the file if only those are allowed, and `BAD_REQUEST` for a malformed hash or one that does not match the document.
+   * Returns `request`, whose members need not be validated yet, with the document for its hash. Throws `PERSISTED_QUERY_NOT_FOUND` for an
+   * unknown hash, `OPERATION_NOT_ALLOWED` for a document that is not in the file if only those are allowed, and `BAD_REQUEST` for a malformed
+   * hash or one that does not match the document.
    */
   resolve(request: GraphQLParams): GraphQLParams {
     const named: unknown = request.extensions?.['persistedQuery'];

@@ -1,7 +1,13 @@
 import type { TopicState } from '@grapevine/shared/cluster-client/topic-changes.ts';
 import { covers, decodeToken, type Vector } from '@grapevine/shared/contracts/consistency-token.ts';
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
-import { type DocumentNode, type ExecutionArgs, type ExecutionResult, getOperationAST, OperationTypeNode } from 'graphql';
+import {
+  type DocumentNode,
+  type ExecutionArgs,
+  type ExecutionResult,
+  getOperationAST,
+  OperationTypeNode,
+} from 'graphql';
 import { type GraphQLParams, isAsyncIterable, type Plugin } from 'graphql-yoga';
 import { LRUCache } from 'lru-cache';
 import type { GraphContext, HttpContext, PageSource, Transport } from './graph-context.ts';

@@ -19,8 +19,6 @@ const maxBreakers = 64;
 const requestSeconds = 'grapevine_gateway_request_seconds';
 /** Routes with streams or long polls, whose durations say nothing about latency. */
 const patientRoutes: ReadonlySet<string> = new Set(['web-events', 'mobile-sync', 'service-lease']);
-/** WebSockets; older gateways record their whole duration. */
-const switched = '1xx';
 const cacheRequests = 'grapevine_gateway_cache_requests_total';
 /** Results of the cache for which no upstream had to send a body. */
 const hits: ReadonlySet<string> = new Set(['hit', 'stale', 'revalidated', 'collapsed']);
@@ -63,10 +61,7 @@ export function gatewayFigures(
 }
 
 function timesIn(exposition: Exposition): Buckets {
-  return exposition.buckets(
-    requestSeconds,
-    ({ route = '', status }) => !patientRoutes.has(route) && status !== switched,
-  );
+  return exposition.buckets(requestSeconds, ({ route = '' }) => !patientRoutes.has(route));
 }
 
 function requestRates(pairs: readonly ScrapePair[], seconds: number): RequestRate[] {

@@ -82,8 +82,8 @@ export class Sampler implements Stoppable {
     const { cluster, clock, gateways: gatewayMetrics } = this.#options;
     const [atMs, monotonicMs] = [clock.wallMs(), clock.monotonicMs()];
     const timeout = (): AbortSignal => AbortSignal.any([this.#ended.signal, AbortSignal.timeout(scrapeMs)]);
-    const scrape = async (process: string, answer: Promise<string>): Promise<ProcessScrape[]> => {
-      const text = await unlessSilent(answer);
+    const scrape = async (process: string, metrics: Promise<string>): Promise<ProcessScrape[]> => {
+      const text = await unlessSilent(metrics);
       return text === undefined ? [] : [{ process, exposed: new Exposition(text) }];
     };
     const names = cluster.nodeNames().slice(0, limits.acks);
@@ -96,9 +96,9 @@ export class Sampler implements Stoppable {
 }
 
 /** Returns undefined if a process does not respond or sends invalid metrics. The consistency report shows which nodes are unreachable. */
-async function unlessSilent(answer: Promise<string>): Promise<string | undefined> {
+async function unlessSilent(metrics: Promise<string>): Promise<string | undefined> {
   try {
-    return await answer;
+    return await metrics;
   } catch {
     return undefined;
   }

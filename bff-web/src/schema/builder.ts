@@ -15,7 +15,8 @@ export interface FieldRules {
   readonly argumentCosts?: Readonly<Record<string, number>>;
   /**
    * Whether the field's value depends only on the topics whose pages the operation reads, so that it stays the same until one of them
-   * changes. Default: true for fields below the root, which return a part of their parent, and false for root fields.
+   * changes. Default: true for fields below the root, which return a part of their parent, and false for root fields. A root
+   * field may set it only if its scope is `messages:read`, because cached responses are shared by callers that may read the same topics.
    */
   readonly standsWithTopics?: boolean;
 }

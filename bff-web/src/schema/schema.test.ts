@@ -23,7 +23,9 @@ test('every root field has a scope', () => {
 });
 
 test('root fields with cached responses require messages:read, the only scope in the keys of the cache', () => {
-  const cached = Object.values(schema.getQueryType().getFields()).filter(({ extensions }) => extensions.standsWithTopics);
+  const cached = Object.values(schema.getQueryType().getFields()).filter(
+    ({ extensions }) => extensions.standsWithTopics,
+  );
   assert.deepEqual(new Set(cached.flatMap(({ extensions }) => extensions.scope)), new Set(['messages:read']));
 });
 
