@@ -1,6 +1,6 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { errorOf } from '@grapevine/shared/http/problem-handler.ts';
-import type { createLogger } from '@grapevine/shared/logging.ts';
+import type { Logger } from 'pino';
 import type { NodeService } from '../node-service.ts';
 import { DataDamage } from '../store/damage.ts';
 
@@ -14,9 +14,9 @@ export interface FailedRequest {
 /** Converts what a request has thrown into the error for its caller. Reports damaged data, and logs unexpected errors. */
 export class Failures {
   readonly #service: Pick<NodeService, 'suspect'>;
-  readonly #logger: ReturnType<typeof createLogger>;
+  readonly #logger: Logger;
 
-  constructor(service: Pick<NodeService, 'suspect'>, logger: ReturnType<typeof createLogger>) {
+  constructor(service: Pick<NodeService, 'suspect'>, logger: Logger) {
     this.#service = service;
     this.#logger = logger;
   }

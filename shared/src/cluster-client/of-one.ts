@@ -1,7 +1,7 @@
 import { GrapevineError } from '../errors/grapevine-error.ts';
 
 /** Removes the index of the message from errors of a publish, for APIs that publish only one message. */
-export async function ofOne<Answer>(publish: Promise<Answer>): Promise<Answer> {
+export async function ofOne<Outcome>(publish: Promise<Outcome>): Promise<Outcome> {
   try {
     return await publish;
   } catch (error) {

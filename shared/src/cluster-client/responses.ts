@@ -4,7 +4,7 @@ import type { ErrorCode } from '../errors/catalogue.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
 import { errorFromProblem } from '../errors/problem.ts';
 import { describeIssues } from '../http/parse.ts';
-import type { ChannelResponse } from './node-channel.ts';
+import type { ChannelResponse } from './json-call.ts';
 import { NodeFailure, NotAccepted } from './node-failure.ts';
 
 /** Errors of a node that did not execute the request, while other nodes may be able to. */
