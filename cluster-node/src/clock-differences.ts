@@ -2,8 +2,9 @@ import type { Clock } from '@grapevine/shared/clock.ts';
 import { hlcMs, maxForwardMs } from '@grapevine/shared/log/hlc.ts';
 import { LRUCache } from 'lru-cache';
 import type { Logger } from 'pino';
-import { Gauge, type Registry } from 'prom-client';
+import type { Registry } from 'prom-client';
 import type { Replica } from './core/replica.ts';
+import { scrapedMetrics } from './scraped-metrics.ts';
 import type { CheckedSegment } from './store/log-store.ts';
 
 /**
@@ -35,14 +36,13 @@ export function reportClockDifferences(clock: Clock, logger: Logger): (segments:
 
 /** Exposes the difference as a metric, for running members. */
 export function observeClockDifferences(registry: Registry, replica: Replica, clock: Clock): void {
-  new Gauge({
-    name: 'grapevine_clock_ahead_seconds',
-    help: "How far the last message of any running node is dated ahead of this machine's clock. Above 60, one of the clocks is wrong.",
-    registers: [registry],
-    collect() {
+  scrapedMetrics(registry).gauge(
+    'grapevine_clock_ahead_seconds',
+    "How far the last message of any running node is dated ahead of this machine's clock. Above 60, one of the clocks is wrong.",
+    () => {
       const running = replica.members().filter(({ state }) => state === 'alive');
       const lastMs = running.map(({ origin }) => hlcMs(replica.flushed.head(origin)?.hlc ?? 0n));
-      this.set(Math.max(0, ...lastMs.map((ms) => ms - clock.wallMs())) / 1_000);
+      return Math.max(0, ...lastMs.map((ms) => ms - clock.wallMs())) / 1_000;
     },
-  });
+  );
 }

@@ -1,4 +1,5 @@
-import { Counter, type Registry } from 'prom-client';
+import { exposeCounter, samplesBy } from '@grapevine/shared/scraped-metrics.ts';
+import type { Registry } from 'prom-client';
 import type { DamageCounts } from './damage/repairer.ts';
 import type { ForkCounts } from './forks/fork-watch.ts';
 import type { ClusterNode } from './node.ts';
@@ -19,18 +20,8 @@ export function observeNode(
 ): void {
   const { replica } = node;
   const { counter, gauge } = scrapedMetrics(registry);
-  const counterBy = (name: string, help: string, label: string, values: Readonly<Record<string, number>>): void => {
-    new Counter({
-      name,
-      help,
-      labelNames: [label],
-      registers: [registry],
-      collect() {
-        this.reset();
-        for (const [value, count] of Object.entries(values)) this.inc({ [label]: value }, count);
-      },
-    });
-  };
+  const counterBy = (name: string, help: string, label: string, values: Readonly<Record<string, number>>): void =>
+    exposeCounter(registry, { name, help, labelNames: [label], samples: () => samplesBy(label, values) });
   gauge('grapevine_messages', 'Messages flushed on this node.', () => node.views.count());
   gauge('grapevine_origins', 'Origins of which this node has entries.', () => replica.flushed.vector.size);
   gauge('grapevine_publish_queue_bytes', 'Bytes of publishes that are waiting for a commit.', () => replica.queueBytes);

@@ -1,31 +1,12 @@
-import { Counter, Gauge, type Registry } from 'prom-client';
+import { exposeCounter, exposeGauge } from '@grapevine/shared/scraped-metrics.ts';
+import type { Registry } from 'prom-client';
 
-/** Adds a metric whose value is read at each scrape. */
-export type AddMetric = (name: string, help: string, value: () => number) => void;
+type AddMetric = (name: string, help: string, value: () => number) => void;
 
+/** Short forms of `exposeGauge` and `exposeCounter` for metrics without labels. */
 export function scrapedMetrics(registry: Registry): { readonly gauge: AddMetric; readonly counter: AddMetric } {
-  const registers = [registry];
   return {
-    gauge: (name, help, value) => {
-      new Gauge({
-        name,
-        help,
-        registers,
-        collect() {
-          this.set(value());
-        },
-      });
-    },
-    counter: (name, help, value) => {
-      new Counter({
-        name,
-        help,
-        registers,
-        collect() {
-          this.reset();
-          this.inc(value());
-        },
-      });
-    },
+    gauge: (name, help, value) => exposeGauge(registry, { name, help, samples: () => [[{}, value()]] }),
+    counter: (name, help, value) => exposeCounter(registry, { name, help, samples: () => [[{}, value()]] }),
   };
 }

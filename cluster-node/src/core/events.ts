@@ -8,7 +8,7 @@ import type { EntryDraft, LogPosition, Placement } from './writer.ts';
 export interface PublishOrder {
   /** Chosen by the caller to identify the result. */
   readonly ticket: number;
-  /** Each has passed `requirePublishable`. */
+  /** Each can be encoded: messages have passed `draftSchema`. */
   readonly drafts: readonly EntryDraft[];
   readonly acks: number;
   readonly timeoutMs: number;

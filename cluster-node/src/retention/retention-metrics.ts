@@ -1,20 +1,13 @@
-import { Counter, type Registry } from 'prom-client';
+import { exposeCounter, type Sample } from '@grapevine/shared/scraped-metrics.ts';
+import type { Registry } from 'prom-client';
 import { scrapedMetrics } from '../scraped-metrics.ts';
 import type { Retention, RetentionCount } from './retention.ts';
 
 /** Exposes the counters of retention. There is one label value for each configured rule. Values are read when scraped. */
 export function observeRetention(registry: Registry, retention: Retention): void {
   const byRule = (name: string, help: string, value: (count: RetentionCount) => number): void => {
-    new Counter({
-      name,
-      help,
-      labelNames: ['topics'],
-      registers: [registry],
-      collect() {
-        this.reset();
-        for (const count of retention.counts) this.inc({ topics: count.topics }, value(count));
-      },
-    });
+    const samples = (): Sample[] => retention.counts.map((count) => [{ topics: count.topics }, value(count)]);
+    exposeCounter(registry, { name, help, labelNames: ['topics'], samples });
   };
   byRule(
     'grapevine_retention_erased_messages_total',
