@@ -130,7 +130,7 @@ test('a subscription brings every message once, however often a publish was retr
     do await grapevine.publish('sdk/live', sent++, { acks: 2 });
     while (!isOver());
   };
-  for (const victim of ['bff-web', 'gateway']) {
+  for (const victim of ['bff-web', 'bff-mobile', 'gateway']) {
     let isBack = false;
     const killing = cluster.killAndAwait(victim).finally(() => {
       isBack = true;
