@@ -23,8 +23,6 @@ export interface MutualTlsOptions {
   readonly pollMs?: number;
 }
 
-export type { PeerFetch };
-
 /** RFC 8446. Only Grapevine's own processes connect here, so no older version is needed. */
 const minVersion = 'TLSv1.3';
 
