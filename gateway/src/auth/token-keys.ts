@@ -14,11 +14,6 @@ export interface TokenKeys {
   find(id: string): PinnedKey | undefined | Promise<PinnedKey | undefined>;
 }
 
-/** Keys that never change. */
-export function fixedTokenKeys(keys: KeySet): TokenKeys {
-  return { version: 0, find: (id) => keys.get(id) };
-}
-
 /** Combines two sources. If both have a key with the same id, the one in `first` is used. */
 export function allTokenKeys(first: TokenKeys, second: TokenKeys): TokenKeys {
   return {

@@ -2,9 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock } from '@grapevine/shared/clock.ts';
 import { generateKeyPair, SignJWT } from 'jose';
+import { fixedTokenKeys } from './fixed-token-keys.fixture.ts';
 import type { PinnedKey } from './key-set.ts';
 import { noRevocations } from './revocations.ts';
-import { fixedTokenKeys, type TokenKeys } from './token-keys.ts';
+import type { TokenKeys } from './token-keys.ts';
 import { TokenVerifier } from './token-verifier.ts';
 
 const secret = new Uint8Array(32).fill(7);
