@@ -6,9 +6,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
 import { z } from 'zod';
+import { checkoutProgram } from '../../../package/checkout-programs.ts';
 import { hmacKey } from './running-gateway.ts';
 
-/** Key files of the processes that one test file starts. */
+const main = checkoutProgram('gateway/src/main');
+
+/** Key files of the processes that tests start. */
 const folder = mkdtempSync(join(tmpdir(), 'grapevine-gateway-main-'));
 process.once('exit', () => rmSync(folder, { recursive: true }));
 const jwksFile = join(folder, 'jwks.json');
@@ -34,7 +37,6 @@ export interface GatewayProcess {
 
 /** Starts `main.ts` as a process with one worker, on free ports unless `environment` sets others. */
 export function startProcess(environment: Record<string, string>, args: readonly string[] = []): GatewayProcess {
-  const main = join(import.meta.dirname, '../main.ts');
   const child = spawn(process.execPath, [main, ...args], {
     env: {
       PATH: process.env['PATH'],
