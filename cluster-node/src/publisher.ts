@@ -2,7 +2,7 @@ import { encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
 import type { Draft } from '@grapevine/shared/contracts/message.ts';
 import type { PublishRequest, PublishResult } from '@grapevine/shared/contracts/publish.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { requireAuthor } from '@grapevine/shared/log/entry.ts';
+import { requirePublishable } from '@grapevine/shared/log/entry.ts';
 import { hlcFromHex, hlcToHex } from '@grapevine/shared/log/hlc.ts';
 import type { PublishOrder, ReplicaEffect, ReplicaEvent } from './core/events.ts';
 import type { EntryDraft } from './core/writer.ts';
@@ -119,8 +119,6 @@ export class Publisher {
     concern: WriteConcern,
     draftOf: (message: Message, index: number) => EntryDraft,
   ): Promise<PublishOutcome> {
-    // An entry that cannot be encoded must fail here, not in the replica.
-    requireAuthor(author);
     const { drafts, claims, earlier, sources } = this.#plan(author, messages, draftOf);
     const written = this.#submit(drafts, concern);
     this.#claim(claims, written);
@@ -176,7 +174,10 @@ export class Publisher {
       const body = Buffer.from(message.body);
       requireBodySize(body.length, this.#parts.maxBodyBytes);
       this.#parts.requireMatch?.(message);
-      return { ...message, author, body };
+      const draft = { ...message, author, body };
+      // An entry that cannot be encoded must fail here, not in the replica.
+      requirePublishable(draft);
+      return draft;
     } catch (error) {
       if (!(error instanceof GrapevineError)) throw error;
       throw new GrapevineError(error.code, error.message, { extensions: { ...error.extensions, message: index } });

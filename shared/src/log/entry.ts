@@ -30,6 +30,9 @@ export interface Entry {
   readonly body: Uint8Array;
 }
 
+/** An entry before it has its place in a log. */
+type UnplacedEntry = Omit<Entry, 'origin' | 'seq' | 'hlc'>;
+
 /** Limits of every field; lengths are in bytes of UTF-8. Optional fields are either absent or not empty. */
 export const entryLimits = {
   topic: longestTopicName,
@@ -75,7 +78,7 @@ export const maxEntryBytes =
 const overheadBytes = 64;
 
 /** Returns slightly more than the length of the encoding, without measuring the texts. */
-export function estimatedBytes(entry: Omit<Entry, 'origin' | 'seq' | 'hlc'>): number {
+export function estimatedBytes(entry: UnplacedEntry): number {
   let size = overheadBytes + entry.body.length + entry.topic.length + 3 * entry.author.length;
   for (const name in entry.headers) size += 4 + name.length + 3 * (entry.headers[name]?.length ?? 0);
   return size + 3 * ((entry.key?.length ?? 0) + (entry.idempotencyKey?.length ?? 0) + entry.contentType.length);
@@ -127,7 +130,7 @@ function labelBytes({ topic, author, contentType }: Label): Uint8Array {
   if (!topicName.test(topic)) {
     throw new GrapevineError('INVALID_TOPIC', `Expected a topic of ${topicRule}`);
   }
-  requireAuthor(author);
+  requireText('author', author, 1, entryLimits.author);
   requireText('contentType', contentType, 1, entryLimits.contentType);
   labelWriter.reset();
   labelWriter.text8(topic);
@@ -228,13 +231,14 @@ function byName([a]: Header, [b]: Header): number {
   return a < b ? -1 : 1;
 }
 
-/** Throws `INVALID_ARGUMENT` for an author that an entry cannot have. */
-export function requireAuthor(author: string): void {
-  requireText('author', author, 1, entryLimits.author);
+/** Checks the fields that the publisher sets, and throws like `encodeEntry`. */
+export function requirePublishable(entry: UnplacedEntry): void {
+  labelBytes(entry);
+  requireWithinLimits(entry, headersOf(entry));
 }
 
 /** Checks the fields that `labelBytes` does not, and throws like `encodeEntry`. */
-function requireWithinLimits(entry: Entry, headers: readonly Header[]): void {
+function requireWithinLimits(entry: UnplacedEntry, headers: readonly Header[]): void {
   if (headers.length > entryLimits.headers) {
     throw invalid(`headers: found ${headers.length}, expected at most ${entryLimits.headers}.`);
   }
