@@ -1,7 +1,7 @@
 import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
 import type { ClusterClient } from '@grapevine/shared/cluster-client/cluster-client.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
-import type { Message } from '@grapevine/shared/contracts/node-api.ts';
+import type { Message } from '@grapevine/shared/contracts/message.ts';
 import type { MessageProof } from '@grapevine/shared/contracts/proof.ts';
 import DataLoader from 'dataloader';
 

@@ -1,6 +1,6 @@
 import { GrapevineError, type Publication, type PublishResult } from '@grapevine/client/connect.ts';
 import { systemClock } from '@grapevine/shared/clock.ts';
-import { draftSchema } from '@grapevine/shared/contracts/node-api.ts';
+import { draftSchema } from '@grapevine/shared/contracts/message.ts';
 import { SeededRandom } from '@grapevine/shared/random.ts';
 import { recordingLog } from '@grapevine/test/fixtures/recording-log.ts';
 import { Registry } from 'prom-client';

@@ -1,4 +1,4 @@
-import type { Draft } from '@grapevine/shared/contracts/node-api.ts';
+import type { Draft } from '@grapevine/shared/contracts/message.ts';
 import { jobAuthorHeader, jobAuthorOf, redrivenLetterId } from '@grapevine/shared/contracts/queue-headers.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Bodies } from './archive/bodies.ts';

@@ -5,10 +5,9 @@ import type {
   HeadsResponse,
   Member,
   MembersResponse,
-  PublishRequest,
-  PublishResult,
   RootResponse,
 } from '@grapevine/shared/contracts/node-api.ts';
+import type { PublishRequest, PublishResult } from '@grapevine/shared/contracts/publish.ts';
 import type { RepairReport, RepairRequest } from '@grapevine/shared/contracts/repair.ts';
 import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import type { Bodies } from './archive/bodies.ts';

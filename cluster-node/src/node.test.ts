@@ -3,7 +3,7 @@ import { afterEach, describe, it } from 'node:test';
 import { setImmediate as eventLoopRound } from 'node:timers/promises';
 import { systemClock } from '@grapevine/shared/clock.ts';
 import { setSchemaRequestSchema } from '@grapevine/shared/contracts/message-schema.ts';
-import { type PublishRequestInput, publishRequestSchema } from '@grapevine/shared/contracts/node-api.ts';
+import { type PublishRequestInput, publishRequestSchema } from '@grapevine/shared/contracts/publish.ts';
 import type { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { createLogger } from '@grapevine/shared/logging.ts';
 import { SeededRandom } from '@grapevine/shared/random.ts';

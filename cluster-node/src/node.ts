@@ -8,9 +8,9 @@ import type {
   HeadsResponse,
   Member,
   MembersResponse,
-  PublishRequest,
   RootResponse,
 } from '@grapevine/shared/contracts/node-api.ts';
+import type { PublishRequest } from '@grapevine/shared/contracts/publish.ts';
 import type { RepairReport, RepairRequest } from '@grapevine/shared/contracts/repair.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Stoppable } from '@grapevine/shared/lifecycle.ts';

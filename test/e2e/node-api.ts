@@ -6,23 +6,24 @@ import { parseEventStream } from '@grapevine/shared/cluster-client/event-stream.
 import { encodeCursor } from '@grapevine/shared/contracts/cursor.ts';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
+import { type Message, messageSchema } from '@grapevine/shared/contracts/message.ts';
 import {
   type Fork,
   forksResponseSchema,
   type Member,
-  type Message,
   membersResponseSchema,
-  messageSchema,
   messagesByIdResponseSchema,
   messagesResponseSchema,
-  type PublishRequestInput,
-  type PublishResponse,
-  publishResponseSchema,
   type RootResponse,
   rootResponseSchema,
   type Topic,
   topicsResponseSchema,
 } from '@grapevine/shared/contracts/node-api.ts';
+import {
+  type PublishRequestInput,
+  type PublishResponse,
+  publishResponseSchema,
+} from '@grapevine/shared/contracts/publish.ts';
 import { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
 import { z } from 'zod';
 import { readIdentityKey } from '../fixtures/key-files.ts';

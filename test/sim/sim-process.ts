@@ -15,7 +15,7 @@ import { PlainOpener, PlainSealer } from '@grapevine/cluster-node/wire/plain.ts'
 import { Opener, Sealer } from '@grapevine/cluster-node/wire/seal.ts';
 import { spokenVersions } from '@grapevine/cluster-node/wire/version.ts';
 import type { Clock } from '@grapevine/shared/clock.ts';
-import type { PublishRequest } from '@grapevine/shared/contracts/node-api.ts';
+import type { PublishRequest } from '@grapevine/shared/contracts/publish.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Random } from '@grapevine/shared/random.ts';
 import { clusterKeys } from './cluster-keys.ts';

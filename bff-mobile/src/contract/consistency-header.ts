@@ -3,7 +3,7 @@ import type { IncomingMessage } from 'node:http';
 import { decodeToken, joinTokens } from '@grapevine/shared/contracts/consistency-token.ts';
 import { expected } from '@grapevine/shared/contracts/expected.ts';
 import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
-import { tokenSchema } from '@grapevine/shared/contracts/node-api.ts';
+import { tokenSchema } from '@grapevine/shared/contracts/identifiers.ts';
 import { parseInput } from '@grapevine/shared/http/parse.ts';
 import type { Parameter } from '../endpoint.ts';
 

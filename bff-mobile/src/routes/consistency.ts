@@ -1,5 +1,6 @@
 import { consistencyReport } from '@grapevine/shared/cluster-client/consistency-report.ts';
-import { hashSchema, memberStateSchema, originSchema } from '@grapevine/shared/contracts/node-api.ts';
+import { hashSchema, originSchema } from '@grapevine/shared/contracts/identifiers.ts';
+import { memberStateSchema } from '@grapevine/shared/contracts/node-api.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { z } from 'zod';
 import { ifNoneMatch } from '../contract/requests.ts';

@@ -1,5 +1,5 @@
 import { type DeadLetter, listDeadLetters, redrive } from '@grapevine/shared/cluster-client/dead-letters.ts';
-import { hashSchema } from '@grapevine/shared/contracts/node-api.ts';
+import { hashSchema } from '@grapevine/shared/contracts/identifiers.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { z } from 'zod';
 import { readErrors } from '../contract/errors.ts';

@@ -1,6 +1,6 @@
 import { encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
 import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
-import { hashSchema } from '@grapevine/shared/contracts/node-api.ts';
+import { hashSchema } from '@grapevine/shared/contracts/identifiers.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { messageProofSchema } from '@grapevine/shared/contracts/proof.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';

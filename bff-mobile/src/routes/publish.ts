@@ -1,6 +1,7 @@
 import { ofOne } from '@grapevine/shared/cluster-client/of-one.ts';
 import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
-import { draftSchema, hashSchema, originSchema, tokenSchema } from '@grapevine/shared/contracts/node-api.ts';
+import { hashSchema, originSchema, tokenSchema } from '@grapevine/shared/contracts/identifiers.ts';
+import { draftSchema } from '@grapevine/shared/contracts/message.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { BffRequest } from '@grapevine/shared/http/bff-server.ts';

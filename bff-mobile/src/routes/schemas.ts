@@ -1,6 +1,7 @@
 import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
+import { tokenSchema } from '@grapevine/shared/contracts/identifiers.ts';
+import { draftSchema } from '@grapevine/shared/contracts/message.ts';
 import { jsonSchemaSchema, type SchemaInfo } from '@grapevine/shared/contracts/message-schema.ts';
-import { draftSchema, tokenSchema } from '@grapevine/shared/contracts/node-api.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { nameInSegment } from '@grapevine/shared/contracts/topic-name.ts';
 import { patternSegmentSchema, topicPatternSchema } from '@grapevine/shared/contracts/topic-pattern.ts';

@@ -1,6 +1,6 @@
 import { expected } from '@grapevine/shared/contracts/expected.ts';
 import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
-import { hashSchema, tokenSchema } from '@grapevine/shared/contracts/node-api.ts';
+import { hashSchema, tokenSchema } from '@grapevine/shared/contracts/identifiers.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { topicNameSchema } from '@grapevine/shared/contracts/topic-name.ts';
 import { wholeNumber } from '@grapevine/shared/contracts/whole-number.ts';

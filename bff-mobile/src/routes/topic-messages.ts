@@ -1,7 +1,7 @@
 import { decodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
 import { encodeCursor } from '@grapevine/shared/contracts/cursor.ts';
 import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
-import { tokenSchema } from '@grapevine/shared/contracts/node-api.ts';
+import { tokenSchema } from '@grapevine/shared/contracts/identifiers.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { topicOfSegment, topicSegmentSchema } from '@grapevine/shared/contracts/topic-name.ts';
 import type { BffRequest } from '@grapevine/shared/http/bff-server.ts';

@@ -1,5 +1,6 @@
 import { messageCursor } from '@grapevine/shared/contracts/cursor.ts';
-import type { Message, MessagesResponse } from '@grapevine/shared/contracts/node-api.ts';
+import type { Message } from '@grapevine/shared/contracts/message.ts';
+import type { MessagesResponse } from '@grapevine/shared/contracts/node-api.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { pageCursors } from '@grapevine/shared/contracts/page-cursors.ts';
 import { requireTopicName } from '@grapevine/shared/contracts/topic-name.ts';

@@ -1,5 +1,7 @@
 import { fromBase64Url, toBase64Url } from '@grapevine/shared/contracts/base64url.ts';
-import { hashSchema, type Message, type Topic } from '@grapevine/shared/contracts/node-api.ts';
+import { hashSchema } from '@grapevine/shared/contracts/identifiers.ts';
+import type { Message } from '@grapevine/shared/contracts/message.ts';
+import type { Topic } from '@grapevine/shared/contracts/node-api.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { requireTopicName } from '@grapevine/shared/contracts/topic-name.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';

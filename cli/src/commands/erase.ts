@@ -1,4 +1,4 @@
-import { hashSchema, tokenSchema } from '@grapevine/shared/contracts/node-api.ts';
+import { hashSchema, tokenSchema } from '@grapevine/shared/contracts/identifiers.ts';
 import { jobAuthorHeader } from '@grapevine/shared/contracts/queue-headers.ts';
 import { type Command, InvalidArgumentError } from 'commander';
 import { z } from 'zod';

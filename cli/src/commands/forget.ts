@@ -1,4 +1,5 @@
-import { memberStateSchema, originSchema } from '@grapevine/shared/contracts/node-api.ts';
+import { originSchema } from '@grapevine/shared/contracts/identifiers.ts';
+import { memberStateSchema } from '@grapevine/shared/contracts/node-api.ts';
 import type { Command } from 'commander';
 import { z } from 'zod';
 import { CommandError } from '../command-error.ts';

@@ -1,5 +1,5 @@
+import { tokenSchema } from '@grapevine/shared/contracts/identifiers.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
-import { tokenSchema } from '@grapevine/shared/contracts/node-api.ts';
 import { requireTopicName, topicSegment } from '@grapevine/shared/contracts/topic-name.ts';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { z } from 'zod';

@@ -1,11 +1,6 @@
 import { systemClock } from '@grapevine/shared/clock.ts';
-import {
-  type CatchUp,
-  catchUpSchema,
-  hashSchema,
-  memberStateSchema,
-  originSchema,
-} from '@grapevine/shared/contracts/node-api.ts';
+import { hashSchema, originSchema } from '@grapevine/shared/contracts/identifiers.ts';
+import { type CatchUp, catchUpSchema, memberStateSchema } from '@grapevine/shared/contracts/node-api.ts';
 import type { Command } from 'commander';
 import { z } from 'zod';
 import { CommandError } from '../command-error.ts';

@@ -1,4 +1,4 @@
-import { hashSchema } from '@grapevine/shared/contracts/node-api.ts';
+import { hashSchema } from '@grapevine/shared/contracts/identifiers.ts';
 import type { Step } from '@grapevine/shared/verifier/refused.ts';
 import { verifyMessageProof } from '@grapevine/shared/verifier/verify-message.ts';
 import type { Command } from 'commander';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
-import { publishResponseSchema } from '@grapevine/shared/contracts/node-api.ts';
+import { publishResponseSchema } from '@grapevine/shared/contracts/publish.ts';
 import { publishBatchResponseSchema } from '@grapevine/shared/contracts/publish-batch.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { problemSchema } from '@grapevine/shared/errors/problem.ts';

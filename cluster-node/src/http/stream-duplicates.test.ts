@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, request } from 'node:http';
 import test from 'node:test';
 import { parseEventStream } from '@grapevine/shared/cluster-client/event-stream.ts';
-import { messageSchema } from '@grapevine/shared/contracts/node-api.ts';
+import { messageSchema } from '@grapevine/shared/contracts/message.ts';
 import { listen } from '@grapevine/shared/http/listen.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/origin-log.ts';
 import { localBodies } from '../archive/bodies.ts';

@@ -5,7 +5,7 @@ import test from 'node:test';
 import { parseEventStream, type ServerSentEvent } from '@grapevine/shared/cluster-client/event-stream.ts';
 import { encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
-import { type Message, messageSchema } from '@grapevine/shared/contracts/node-api.ts';
+import { type Message, messageSchema } from '@grapevine/shared/contracts/message.ts';
 import { codeOf, TestNode, vouched } from '@grapevine/test/fixtures/node-http.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 

@@ -3,8 +3,8 @@ import test from 'node:test';
 import { encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
 import { encodeCursor } from '@grapevine/shared/contracts/cursor.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
+import type { Message } from '@grapevine/shared/contracts/message.ts';
 import {
-  type Message,
   type MessagesResponse,
   messagesResponseSchema,
   topicSchema,

@@ -1,6 +1,6 @@
 import { encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
+import type { Draft } from '@grapevine/shared/contracts/message.ts';
 import type { JsonSchema, SetSchemaRequest, SetSchemaResponse } from '@grapevine/shared/contracts/message-schema.ts';
-import type { Draft } from '@grapevine/shared/contracts/node-api.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { LRUCache } from 'lru-cache';
 import type { EntryDraft } from '../core/writer.ts';

@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
 import { backoffMs } from '@grapevine/shared/backoff.ts';
-import type { Message } from '@grapevine/shared/contracts/node-api.ts';
+import type { Message } from '@grapevine/shared/contracts/message.ts';
 import type {
   ExtendResponse,
   GroupList,

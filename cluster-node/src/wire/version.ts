@@ -1,4 +1,4 @@
-import { previousRelease } from '@grapevine/shared/previous-release.ts';
+import { previousRelease } from '@grapevine/shared/contracts/previous-release.ts';
 
 /** A range of protocol versions, inclusive: 1 to 255. A node supports every version in its range. */
 export interface VersionRange {

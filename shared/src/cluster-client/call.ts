@@ -1,8 +1,8 @@
 import type { z } from 'zod';
 import { type EncodedRequest, encodeRequest } from '../contracts/encode-request.ts';
-import { defaultTimeoutMs } from '../contracts/node-api.ts';
 import type { Command, Operation } from '../contracts/operation.ts';
 import { type OperationName, operations, type RequestOf } from '../contracts/operations.ts';
+import { defaultTimeoutMs } from '../contracts/publish.ts';
 
 /** How to send a call, as far as its operation does not say so. */
 export interface CallOptions {

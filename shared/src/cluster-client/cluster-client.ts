@@ -2,7 +2,8 @@ import type { Readable } from 'node:stream';
 import { readingPlace, splitCursor } from '../contracts/cursor.ts';
 import { watermarksHeader } from '../contracts/headers.ts';
 import { limits } from '../contracts/limits.ts';
-import type { Member, Message, MessagesResponse, PublishRequestInput, PublishResponse } from '../contracts/node-api.ts';
+import type { Message } from '../contracts/message.ts';
+import type { Member, MessagesResponse } from '../contracts/node-api.ts';
 import {
   type OperationName,
   type Operations,
@@ -11,6 +12,7 @@ import {
   type ResponseOf,
 } from '../contracts/operations.ts';
 import type { MessageProof } from '../contracts/proof.ts';
+import type { PublishRequestInput, PublishResponse } from '../contracts/publish.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
 import type { Stoppable } from '../lifecycle.ts';
 import { hasAllKeys } from './call.ts';

@@ -30,8 +30,6 @@ const quietCallMs = 250;
 /** The same for streams, which send no data most of the time. */
 const quietStreamMs = 1_000;
 
-export type { ChannelRequest, ChannelResponse };
-
 /** The connections to one node, with its state and health. */
 export class NodeChannel {
   /** The base URL, which identifies the channel. */

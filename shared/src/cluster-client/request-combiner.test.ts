@@ -8,7 +8,7 @@ import { publishBatchSchema } from '../contracts/publish-batch.ts';
 import { workBatchSchema } from '../contracts/work-batch.ts';
 import { requestIdHeader } from '../http/problem-handler.ts';
 import { traceparentHeader } from '../tracing/traceparent.ts';
-import type { ChannelRequest, ChannelResponse } from './node-channel.ts';
+import type { ChannelRequest, ChannelResponse } from './json-call.ts';
 import { NodeFailure } from './node-failure.ts';
 import { RequestCombiner, works } from './request-combiner.ts';
 

@@ -1,6 +1,7 @@
 /** The schemas of the operation `forget`. */
 import { z } from 'zod';
-import { memberStateSchema, originSchema } from './node-api.ts';
+import { originSchema } from './identifiers.ts';
+import { memberStateSchema } from './node-api.ts';
 import { nodeNameSchema } from './repair.ts';
 
 export const forgetRequestSchema = z.strictObject({

@@ -1,8 +1,9 @@
 /** The node API for the schemas of messages. */
 import { z } from 'zod';
 import { expected } from './expected.ts';
+import { tokenSchema } from './identifiers.ts';
 import { isDeeperThan } from './json-depth.ts';
-import { publishRequestSchema, tokenSchema } from './node-api.ts';
+import { publishRequestSchema } from './publish.ts';
 import { topicPatternSchema } from './topic-pattern.ts';
 
 /** Limits of one schema. Its record must fit into one entry of the log, and every node keeps the current schemas in memory. */

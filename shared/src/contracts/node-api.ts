@@ -9,19 +9,6 @@ import { limits } from './limits.ts';
 import { messageSchema } from './message.ts';
 import { publishRequestSchema } from './publish.ts';
 
-export { hashSchema, originSchema, tokenSchema } from './identifiers.ts';
-export { type Draft, type DraftInput, draftSchema, type Message, messageSchema } from './message.ts';
-export {
-  defaultTimeoutMs,
-  fewDrafts,
-  type PublishRequest,
-  type PublishRequestInput,
-  type PublishResponse,
-  type PublishResult,
-  publishRequestSchema,
-  publishResponseSchema,
-} from './publish.ts';
-
 export const eraseRequestSchema = z.strictObject({
   ids: boundedList(hashSchema, 1, limits.idsPerRead),
   acks: publishRequestSchema.shape.acks,

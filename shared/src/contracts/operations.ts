@@ -8,11 +8,14 @@ import { parseInput } from '../http/parse.ts';
 import type { Scope } from '../identity/scopes.ts';
 import { maxDepth } from '../merkle/locate-difference.ts';
 import { forgetRequestSchema, forgetResponseSchema } from './forget.ts';
+import { hashSchema, originSchema } from './identifiers.ts';
 import { limits } from './limits.ts';
+import { messageSchema } from './message.ts';
 import * as schemas from './message-schema.ts';
 import * as api from './node-api.ts';
 import type { DecodedResponse, Operation, SentRequest } from './operation.ts';
 import { messageProofSchema } from './proof.ts';
+import { publishRequestSchema, publishResponseSchema } from './publish.ts';
 import { publishBatchResponseSchema, publishBatchSchema } from './publish-batch.ts';
 import {
   consistentQuery,
@@ -54,7 +57,7 @@ const pageQuery = consistentQuery.extend({
 const ofMessage = {
   method: 'GET',
   scope: 'messages:read',
-  params: { id: (id: string) => parseInput(api.hashSchema, id, 'id') },
+  params: { id: (id: string) => parseInput(hashSchema, id, 'id') },
   query: consistentQuery,
   node: 'withData',
 } as const;
@@ -75,11 +78,11 @@ const messageOperations = {
     method: 'POST',
     path: '/v1/messages',
     scope: 'messages:write',
-    body: api.publishRequestSchema,
+    body: publishRequestSchema,
     invalidBody: (issues) =>
       issues.every(({ path }) => path.length === 3 && path[2] === 'topic') ? 'INVALID_TOPIC' : 'INVALID_ARGUMENT',
     maxBytes: 'ofMessages',
-    response: api.publishResponseSchema,
+    response: publishResponseSchema,
     repeatable: 'withKeys',
     waits: 'forAcks',
     node: 'any',
@@ -104,15 +107,13 @@ const messageOperations = {
     path: '/v1/messages',
     scope: 'messages:read',
     query: consistentQuery.extend({
-      ids: listParameter.pipe(
-        z.array(api.hashSchema).max(limits.idsPerRead, `expected at most ${limits.idsPerRead} ids`),
-      ),
+      ids: listParameter.pipe(z.array(hashSchema).max(limits.idsPerRead, `expected at most ${limits.idsPerRead} ids`)),
     }),
     response: api.messagesByIdResponseSchema,
     node: 'withData',
   },
   /** Throws `ERASED` if only the hash of the message is left. */
-  readMessage: { ...ofMessage, path: '/v1/messages/:id', response: api.messageSchema },
+  readMessage: { ...ofMessage, path: '/v1/messages/:id', response: messageSchema },
   /** Proves that a message is in its origin's signed log. The proof of an erased message has no entry. */
   proveMessage: { ...ofMessage, path: '/v1/messages/:id/proof', response: messageProofSchema },
   /** Messages that `since` does not cover, in order for each origin. Without `since`, it starts with the first ones. */
@@ -318,7 +319,7 @@ export const queueOperations = {
 
 const ofNode = { method: 'GET', scope: 'cluster:read', node: 'named' } as const;
 /** These throw `NOT_FOUND` if the node has fewer entries of the origin than the request refers to. */
-const ofLog = { ...ofNode, params: { id: (id: string) => parseInput(api.originSchema, id, 'origin') } };
+const ofLog = { ...ofNode, params: { id: (id: string) => parseInput(originSchema, id, 'origin') } };
 const adminCommand = { method: 'POST', scope: 'cluster:admin', repeatable: true, node: 'named' } as const;
 
 const clusterOperations = {
@@ -363,7 +364,7 @@ const clusterOperations = {
     query: z.strictObject({
       since: textParameter.optional(),
       origins: listParameter
-        .pipe(z.array(api.originSchema).max(limits.tokenOrigins, `expected at most ${limits.tokenOrigins} origins`))
+        .pipe(z.array(originSchema).max(limits.tokenOrigins, `expected at most ${limits.tokenOrigins} origins`))
         .refine((origins) => new Set(origins).size === origins.length, 'expected each origin once')
         .optional(),
       limitBytes: wholeNumber(1, 2 ** 48 - 1).optional(),

@@ -2,12 +2,17 @@ import { watermarksHeader } from './headers.ts';
 import type { OperationName } from './operations.ts';
 
 /**
- * How calls allow for nodes of the previous release, 0.2.0. Remove an entry and its uses when that release no longer runs beside this one.
- * Members that only newer nodes send need no entry: their schemas have defaults.
+ * How processes of release 0.2.0 differ, so that they can run beside ours. Remove an entry and its uses once the previous release no longer
+ * needs it. Members that only newer nodes send need no entry: their schemas have defaults. Stored data does not belong here: that of every
+ * release opens for ever.
  */
 export const previousRelease = {
-  /** Sent with every call. While any BFF calls such a node without this header, the node leaves the watermarks out of all cursors. */
+  /** Its nodes greet an unknown address in this protocol version, whose messages are the same as those of version 3. */
+  greetingVersion: 1,
+  /** Its identity headers can end with a second member `scp` that has only some of the scopes. Scopes contain no brackets. */
+  repeatedScopes: /,"scp":\[[^\]]*\]\}$/,
+  /** Sent with every call. While any BFF calls one of its nodes without this header, the node leaves the watermarks out of all cursors. */
   requiredHeaders: { [watermarksHeader]: '' },
-  /** Owners respond to these with `NOT_FOUND`, which counts as success. Without `abandon`, lost jobs return when their leases end. */
+  /** Its owners respond to these with `NOT_FOUND`, which counts as success. Without `abandon`, lost jobs return when their leases end. */
   unknownOperations: new Set<OperationName>(['abandon']),
-};
+} as const;

@@ -1,7 +1,8 @@
 import { z } from 'zod';
 import { maxEntryBytes } from '../log/entry.ts';
 import { maxTreeSize } from '../merkle/geometry.ts';
-import { hashSchema, originSchema, signedHeadSchema } from './node-api.ts';
+import { hashSchema, originSchema } from './identifiers.ts';
+import { signedHeadSchema } from './node-api.ts';
 
 /** A tree of 2^48 leaves has 48 levels. A consistency proof has one more hash, for the subtree at which it starts. */
 const pathSchema = z.array(hashSchema).max(49);

@@ -4,7 +4,7 @@ import { isInternalTopic } from '../log/internal-topics.ts';
 import { boundedList } from './bounded-list.ts';
 import { expected } from './expected.ts';
 import { limits } from './limits.ts';
-import { messageSchema } from './node-api.ts';
+import { messageSchema } from './message.ts';
 import { topicNameSchema } from './topic-name.ts';
 
 const maxCount = Number.MAX_SAFE_INTEGER;

@@ -1,7 +1,7 @@
 /** The schemas of the operation `repair`. */
 import { z } from 'zod';
 import { expected } from './expected.ts';
-import { hashSchema, originSchema } from './node-api.ts';
+import { hashSchema, originSchema } from './identifiers.ts';
 
 const sizeSchema = z.int().min(0);
 

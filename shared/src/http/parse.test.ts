@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { z } from 'zod';
-import { publishRequestSchema } from '../contracts/node-api.ts';
+import { publishRequestSchema } from '../contracts/publish.ts';
 import { wholeNumber } from '../contracts/whole-number.ts';
 import { parseInput } from './parse.ts';
 

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { previousRelease } from '../previous-release.ts';
+import { previousRelease } from '../contracts/previous-release.ts';
 import { grantedScopeSchema } from './scopes.ts';
 
 const payloadSchema = z.strictObject({

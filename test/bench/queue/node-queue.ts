@@ -1,7 +1,8 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { systemClock } from '@grapevine/shared/clock.ts';
-import { type ChannelRequest, NodeChannel } from '@grapevine/shared/cluster-client/node-channel.ts';
+import type { ChannelRequest } from '@grapevine/shared/cluster-client/json-call.ts';
+import { NodeChannel } from '@grapevine/shared/cluster-client/node-channel.ts';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import type { LeaseResponse, WorkResponse } from '@grapevine/shared/contracts/queue-api.ts';
 import { type Identity, IdentitySigner } from '@grapevine/shared/identity/identity.ts';

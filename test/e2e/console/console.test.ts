@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { connect } from '@grapevine/client/connect.ts';
 import { JobRejected, RetryLater } from '@grapevine/client/job.ts';
-import type { PublishResponse } from '@grapevine/shared/contracts/node-api.ts';
+import type { PublishResponse } from '@grapevine/shared/contracts/publish.ts';
 import { release } from '@grapevine/shared/release.ts';
 import type { Browser } from 'playwright-core';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
