@@ -6,7 +6,7 @@ import { systemClock } from '@grapevine/shared/clock.ts';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
-import { fixedKey } from '@grapevine/shared/identity/identity-keys.ts';
+import { fixedKey } from '@grapevine/shared/identity/identity-keys.fixture.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { type MobileUnderTest, post, startMobile, withScopes } from './mobile.fixture.ts';
 

@@ -7,7 +7,7 @@ import type { TopicChanges } from '@grapevine/shared/cluster-client/topic-change
 import { type Config, configSchema } from '@grapevine/shared/config/schema.ts';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import { type Identity, IdentitySigner, IdentityVerifier } from '@grapevine/shared/identity/identity.ts';
-import { fixedKey } from '@grapevine/shared/identity/identity-keys.ts';
+import { fixedKey } from '@grapevine/shared/identity/identity-keys.fixture.ts';
 import { scopes } from '@grapevine/shared/identity/scopes.ts';
 import { createLogger } from '@grapevine/shared/logging.ts';
 import { createMetrics } from '@grapevine/shared/metrics.ts';

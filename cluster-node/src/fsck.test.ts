@@ -11,17 +11,17 @@ import { SeededRandom } from '@grapevine/shared/random.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/origin-log.ts';
 import { open } from 'lmdb';
 import { nodeHeadVerifier } from './crypto/ed25519.ts';
-import { fastTreeHash } from './crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from './crypto/node-tree-hash.ts';
 import { Problems } from './fsck/problems.ts';
 import { rebuildFolder } from './fsck/rebuild-folder.ts';
 import { checkData, type FsckReport, fsck } from './fsck.ts';
-import { openNodeStore } from './node-store.ts';
+import { openNodeStore } from './open-node-store.ts';
 import type { KeyValueReader, Table } from './store/key-value.ts';
 import { everything } from './store/keys.ts';
 import type { CheckedSegment } from './store/log-store.ts';
-import type { MemoryKeyValue } from './store/memory-key-value.ts';
+import type { MemoryKeyValue } from './store/memory-key-value.fixture.ts';
 import { outdatedViews } from './store/schema.ts';
-import { MemoryLogStore } from './views/memory-log-store.ts';
+import { MemoryLogStore } from './views/memory-log-store.fixture.ts';
 import { allRecords } from './views/state-records.ts';
 
 const pageBytes = 4096;
@@ -60,14 +60,14 @@ function manySegments(): CheckedSegment[] {
 }
 
 async function diskWith(segments: readonly CheckedSegment[]): Promise<MemoryKeyValue> {
-  const store = await MemoryLogStore.open(fastTreeHash);
+  const store = await MemoryLogStore.open(nodeTreeHash);
   for (const segment of segments) await store.log.commit([segment]);
   return store.disk;
 }
 
 function checkAll(data: KeyValueReader): { problems: string[]; origins: unknown[] } {
   const problems = new Problems();
-  const reports = checkData(data, { hash: fastTreeHash, verifier: nodeHeadVerifier }, problems);
+  const reports = checkData(data, { hash: nodeTreeHash, verifier: nodeHeadVerifier }, problems);
   return { problems: problems.list(), origins: reports.map(({ origin, size, root }) => [origin, size, root]) };
 }
 

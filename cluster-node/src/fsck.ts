@@ -1,13 +1,13 @@
 import type { Archive } from './archive/archive.ts';
 import { nodeHeadVerifier } from './crypto/ed25519.ts';
-import { fastTreeHash } from './crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from './crypto/node-tree-hash.ts';
 import type { LogChecks } from './damage/read-segment.ts';
 import { lockFolder } from './data-folder/folder-lock.ts';
 import { checkArchive } from './fsck/check-archive.ts';
 import { checkLog, type OriginReport } from './fsck/check-log.ts';
 import { ViewsCheck } from './fsck/check-views.ts';
 import { Problems } from './fsck/problems.ts';
-import { databaseFolder } from './node-store.ts';
+import { databaseFolder } from './open-node-store.ts';
 import { readJournaled } from './store/journaled-key-value.ts';
 import type { KeyValueReader } from './store/key-value.ts';
 import { LmdbKeyValue, requireDatabase } from './store/lmdb-key-value.ts';
@@ -42,9 +42,9 @@ export async function fsck(dataDir: string, archive?: Archive): Promise<FsckRepo
     database = LmdbKeyValue.open(databaseFolder(dataDir), { readOnly: true });
     const data = readJournaled(database, dataDir);
     checkSchema(data);
-    origins.push(...checkData(data, { hash: fastTreeHash, verifier: nodeHeadVerifier }, problems));
+    origins.push(...checkData(data, { hash: nodeTreeHash, verifier: nodeHeadVerifier }, problems));
     unsigned = problems.attempt('Last commit', () => readUnsigned(data).length) ?? 0;
-    return archive && checkArchive(data, archive, fastTreeHash, problems);
+    return archive && checkArchive(data, archive, nodeTreeHash, problems);
   });
   await database?.close();
   lock?.release();

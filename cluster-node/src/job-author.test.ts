@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { redriveKey } from '@grapevine/shared/contracts/queue-headers.ts';
 import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
-import { fastTreeHash } from './crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from './crypto/node-tree-hash.ts';
 import { withoutFalseAuthor } from './job-author.ts';
-import { MemoryLogStore } from './views/memory-log-store.ts';
+import { MemoryLogStore } from './views/memory-log-store.fixture.ts';
 
-const { log } = await MemoryLogStore.open(fastTreeHash);
+const { log } = await MemoryLogStore.open(nodeTreeHash);
 const origin = new OriginLog('a');
 const letter = { topic: 'jobs.dead', body: 'pay' };
 await log.commit([

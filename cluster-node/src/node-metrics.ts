@@ -1,8 +1,8 @@
 import { exposeCounter, samplesBy } from '@grapevine/shared/scraped-metrics.ts';
 import type { Registry } from 'prom-client';
+import type { ClusterNode } from './cluster-node.ts';
 import type { DamageCounts } from './damage/repairer.ts';
 import type { ForkCounts } from './forks/fork-watch.ts';
-import type { ClusterNode } from './node.ts';
 import { scrapedMetrics } from './scraped-metrics.ts';
 import type { MessageCounts } from './transport/sealed-transport.ts';
 import type { UdpCounts } from './transport/udp-transport.ts';

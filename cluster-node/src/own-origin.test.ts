@@ -7,7 +7,7 @@ import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import { maxAheadMs, packHlc } from '@grapevine/shared/log/hlc.ts';
 import { recordingLog } from '../../test/fixtures/recording-log.ts';
 import { rebuildFolder } from './fsck/rebuild-folder.ts';
-import { openNodeStore } from './node-store.ts';
+import { openNodeStore } from './open-node-store.ts';
 import { openOwnOrigin, retireCopiedOrigin } from './own-origin.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'grapevine-origin-'));

@@ -4,9 +4,8 @@ import type { PublishRequest, PublishResult } from '@grapevine/shared/contracts/
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { requirePublishable } from '@grapevine/shared/log/entry.ts';
 import { hlcFromHex, hlcToHex } from '@grapevine/shared/log/hlc.ts';
+import type { EntryDraft } from './core/entry-draft.ts';
 import type { PublishOrder, ReplicaEffect, ReplicaEvent } from './core/events.ts';
-import type { EntryDraft } from './core/writer.ts';
-import type { PublishOutcome } from './node-service.ts';
 import type { Views } from './views/views.ts';
 
 type Outcome = Extract<ReplicaEffect, { type: 'settled' | 'rejected' }>;
@@ -40,6 +39,13 @@ interface Plan {
 type Keyed = Pick<Draft, 'idempotencyKey'>;
 type Result = PublishResult & { readonly idMayChange: boolean };
 export type WriteConcern = Pick<PublishRequest, 'acks' | 'timeoutMs'>;
+
+export interface PublishOutcome {
+  readonly results: readonly PublishResult[];
+  readonly token: string;
+  /** Whether the requested number of nodes has all messages. False if the timeout passed first. */
+  readonly acknowledged: boolean;
+}
 
 export interface PublisherParts {
   /** The origin of this node's own log. */

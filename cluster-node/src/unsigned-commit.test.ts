@@ -24,7 +24,7 @@ import { tipsOver } from './core/origin.fixture.ts';
 import { signSegment } from './core/sign-segment.ts';
 import { rebuildFolder } from './fsck/rebuild-folder.ts';
 import { fsck } from './fsck.ts';
-import { openNodeStore } from './node-store.ts';
+import { openNodeStore } from './open-node-store.ts';
 import { blockBytes, journalNames } from './store/journal-format.ts';
 import { readUnsigned, signLastCommit, unsignedPlace } from './unsigned-commit.ts';
 

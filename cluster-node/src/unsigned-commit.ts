@@ -11,7 +11,7 @@ import type { Logger } from 'pino';
 import { LogTips } from './core/log-tips.ts';
 import { signSegment } from './core/sign-segment.ts';
 import { nodeHeadVerifier } from './crypto/ed25519.ts';
-import { fastTreeHash } from './crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from './crypto/node-tree-hash.ts';
 import { findSigner } from './data-folder/origin-key.ts';
 import { messageLine, setAsideFolder } from './forks/set-aside.ts';
 import { DataDamage, readStored, unlessDamaged } from './store/damage.ts';
@@ -75,7 +75,7 @@ async function append(
   }
   const signer = findSigner(dataDir, origin);
   if (signer === undefined) return 'the key of its origin is not in the data folder';
-  const tips = new LogTips(fastTreeHash, nodeHeadVerifier, log, { allows: () => true });
+  const tips = new LogTips(nodeTreeHash, nodeHeadVerifier, log, { allows: () => true });
   await log.commit([signSegment(entries, signer, tips)]);
   return undefined;
 }
@@ -97,5 +97,5 @@ async function setAside(dataDir: string, { origin, seq }: Entry, entries: readon
 }
 
 function idOf(entry: Entry): Uint8Array {
-  return fastTreeHash.leaf(encodeEntry(entry));
+  return nodeTreeHash.leaf(encodeEntry(entry));
 }

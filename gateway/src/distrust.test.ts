@@ -6,7 +6,7 @@ import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import { listen } from '@grapevine/shared/http/listen.ts';
 import { sendProblem } from '@grapevine/shared/http/problem-handler.ts';
 import { IdentityVerifier } from '@grapevine/shared/identity/identity.ts';
-import { fixedKey } from '@grapevine/shared/identity/identity-keys.ts';
+import { fixedKey } from '@grapevine/shared/identity/identity-keys.fixture.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { edgeKeys, startRunningGateway } from './testing/running-gateway.ts';
 

@@ -119,7 +119,7 @@ const idleGraceMs = 1_000;
 export async function startGateway(dependencies: GatewayDependencies): Promise<Gateway> {
   const { config, logger, metrics } = dependencies;
   const certificates = await GatewayCertificates.open(config, logger);
-  watchCertificateExpiry(metrics, certificates.shown, { clock: dependencies.clock, log: logger });
+  watchCertificateExpiry(metrics, certificates.shown, { clock: dependencies.clock, logger });
   const shared = createSharedParts(dependencies, certificates);
   const { pipelining, drain, fleet } = shared;
   let current = await openGeneration(config, dependencies, shared);

@@ -188,7 +188,7 @@ async function openDependencies(
   opened: AsyncDisposableStack,
 ): Promise<{ dependencies: Omit<GatewayDependencies, 'openPoints' | 'notifyWorkers'>; keys: KeyFile }> {
   const { edgeKeyFile: path, rotateAfterMs } = config.secrets;
-  const keys = await KeyFile.open({ path, rotateAfterMs, clock: systemClock, log: logger });
+  const keys = await KeyFile.open({ path, rotateAfterMs, clock: systemClock, logger });
   opened.defer(() => keys.stop());
   const instance = instanceId(config.gateway);
   const tracing = await openTracing(config.tracing, { name: serviceName, instance }, logger);

@@ -32,22 +32,22 @@ export const restartCode = 75;
  */
 export function runUntilSignalled(
   parts: readonly Stoppable[],
-  log: Logger,
+  logger: Logger,
   port: ProcessPort,
   ended?: Promise<string>,
 ): void {
   let stopping = false;
-  const exit = (code: number): void => void flushLog(log).finally(() => port.exit(code));
+  const exit = (code: number): void => void flushLog(logger).finally(() => port.exit(code));
   const stop = (reason: string, code: number): void => {
     if (stopping) return;
     stopping = true;
-    log.info({ reason }, 'stopping');
+    logger.info({ reason }, 'stopping');
     const timer = setTimeout(() => {
-      log.error({ deadlineMs: stopDeadlineMs }, 'did not stop in time');
+      logger.error({ deadlineMs: stopDeadlineMs }, 'did not stop in time');
       exit(1);
     }, stopDeadlineMs);
     timer.unref();
-    stopAll(parts, log).then(
+    stopAll(parts, logger).then(
       (clean) => exit(clean ? code : 1),
       () => exit(1),
     );
@@ -61,24 +61,24 @@ export function runUntilSignalled(
   else if (port.connected === false) stopOrphan();
   watchParent(port, () => stop('the parent process has ended', 0));
   port.on('uncaughtException', (error) => {
-    log.fatal({ err: error }, 'uncaught exception');
+    logger.fatal({ err: error }, 'uncaught exception');
     stop('uncaught exception', 1);
   });
   port.on('unhandledRejection', (error) => {
-    log.fatal({ err: error }, 'unhandled rejection');
+    logger.fatal({ err: error }, 'unhandled rejection');
     stop('unhandled rejection', 1);
   });
 }
 
 /** Stops all parts in reverse order, even if some of them fail. Returns whether all stopped without errors. */
-export async function stopAll(parts: readonly Stoppable[], log: Logger): Promise<boolean> {
+export async function stopAll(parts: readonly Stoppable[], logger: Logger): Promise<boolean> {
   let clean = true;
   for (const part of [...parts].reverse()) {
     try {
       await part.stop();
     } catch (error) {
       clean = false;
-      log.error({ err: error, part: part.name }, 'failed to stop a part');
+      logger.error({ err: error, part: part.name }, 'failed to stop a part');
     }
   }
   return clean;

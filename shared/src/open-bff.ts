@@ -38,20 +38,20 @@ export async function openBff(
   name: string,
   section: 'bffWeb' | 'bffMobile' | 'bffService',
   config: Config,
-  log: Logger,
+  logger: Logger,
 ): Promise<OpenBff> {
   const { seeds, nodeTls, requestTimeoutMs, tls: tlsFiles } = config[section];
   const clock = systemClock;
   await using opened = new AsyncDisposableStack();
-  const keys = opened.use(await openBffKeys(config.secrets, nodeTls, clock, log));
+  const keys = opened.use(await openBffKeys(config.secrets, nodeTls, clock, logger));
   const instance = instanceId(config[section]);
   const registry = createMetrics(name, instance);
-  const tracing = await openTracing(config.tracing, { name, instance }, log);
+  const tracing = await openTracing(config.tracing, { name, instance }, logger);
   opened.defer(() => tracing?.stop());
   exposeIdentityRefusals(registry, keys.verifier);
-  const tls = tlsFiles === undefined ? undefined : await MutualTls.open({ files: tlsFiles, log });
+  const tls = tlsFiles === undefined ? undefined : await MutualTls.open({ files: tlsFiles, logger });
   opened.defer(() => tls?.stop());
-  watchCertificateExpiry(registry, { [`${section}.tls`]: tls, [`${section}.nodeTls`]: keys.tls }, { clock, log });
+  watchCertificateExpiry(registry, { [`${section}.tls`]: tls, [`${section}.nodeTls`]: keys.tls }, { clock, logger });
   const cluster = new ClusterClient({
     name,
     seeds,
@@ -61,7 +61,7 @@ export async function openBff(
     tls: keys.tls,
     requestTimeoutMs,
     onAttempt: timeCalls(registry),
-    logger: log,
+    logger,
   });
   opened.defer(() => cluster.stop());
   const running = opened.move();

@@ -36,7 +36,7 @@ export interface Service {
   /** Loads the configuration. Default: from the file and the environment. */
   readonly loadConfig?: () => Promise<Config>;
   /** `sources` are the sources of `config`, for services that reload it. */
-  start(config: Config, log: Logger, sources: ConfigSources): Promise<StartedService>;
+  start(config: Config, logger: Logger, sources: ConfigSources): Promise<StartedService>;
 }
 
 /**
@@ -51,21 +51,21 @@ export async function runService(service: Service, port: ServiceProcess): Promis
     const sources = { file: values.config, environment: port.env };
     const config = (await service.loadConfig?.()) ?? loadConfig(sources);
     name = service.instance?.(config) ?? name;
-    const log = createLogger({ name, level: config.log.level });
-    const { parts, ports, reload, ended } = await service.start(config, log, sources);
+    const logger = createLogger({ name, level: config.log.level });
+    const { parts, ports, reload, ended } = await service.start(config, logger, sources);
     // A child reports to its supervisor, which reports to systemd.
-    const systemd = new SystemdNotifier(port.connected === undefined ? port.env : {}, (reason) => log.error(reason));
+    const systemd = new SystemdNotifier(port.connected === undefined ? port.env : {}, (reason) => logger.error(reason));
     // Parts are stopped in reverse order.
     const lastPart = { name: 'messages to systemd', stop: () => systemd.sent() };
     const firstPart = { name: 'systemd', stop: async () => systemd.notify('STOPPING=1') };
-    runUntilSignalled([lastPart, ...parts, firstPart], log, port, ended);
+    runUntilSignalled([lastPart, ...parts, firstPart], logger, port, ended);
     if (reload !== undefined) {
       port.on('SIGHUP', () => {
         systemd.notify('RELOADING=1');
         void reload().then(() => systemd.notify('READY=1'));
       });
     }
-    log.info({ ports }, 'ready');
+    logger.info({ ports }, 'ready');
     systemd.notify('READY=1');
     if (port.connected === true) port.send?.({ type: 'ready', ports });
   } catch (error) {

@@ -19,7 +19,7 @@ async function opened(t, atFirst = async () => {}) {
     if (before === undefined) await atFirst(path);
     return text;
   };
-  const files = await WatchedFiles.open({ what: 'test file', paths: [path], parse, log, pollMs: 20 });
+  const files = await WatchedFiles.open({ what: 'test file', paths: [path], parse, logger: log, pollMs: 20 });
   t.after(() => files.stop());
   return { path, files, lines };
 }

@@ -19,7 +19,7 @@ export interface WatchedFilesOptions<Value> {
   readonly decode?: (bytes: Uint8Array) => string;
   /** Called if changed files cannot be read or are invalid. */
   readonly onRefused?: () => void;
-  readonly log: Logger;
+  readonly logger: Logger;
   /** Milliseconds between two checks for changed files. Default: `defaultPollMs`. */
   readonly pollMs?: number;
 }
@@ -131,7 +131,7 @@ export class WatchedFiles<Value> implements Stoppable {
         // The same error would be logged twice.
         this.#readsAgain = false;
         const reason = error instanceof Error ? error.message : String(error);
-        this.#options.log.error({ reason }, `cannot use the ${this.name}; the previous content still applies`);
+        this.#options.logger.error({ reason }, `cannot use the ${this.name}; the previous content still applies`);
         this.#options.onRefused?.();
       }
     }
@@ -143,7 +143,7 @@ export class WatchedFiles<Value> implements Stoppable {
     if (this.#stopped) return;
     this.#texts = texts;
     this.#value = value;
-    this.#options.log.info({ paths: this.#options.paths }, `reloaded the ${this.name}`);
+    this.#options.logger.info({ paths: this.#options.paths }, `reloaded the ${this.name}`);
     for (const listener of this.#listeners) listener(value);
   }
 }

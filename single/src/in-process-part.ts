@@ -22,7 +22,7 @@ export interface InProcessOptions extends PartOptions {
 /** A service of the cluster that runs in this process. An error that it does not handle ends the whole process. */
 export class InProcessPart implements Part {
   readonly #options: InProcessOptions;
-  readonly #log: Logger;
+  readonly #logger: Logger;
   readonly #stopping = new AbortController();
   #service: StartedService | undefined;
   #launched: Promise<void> = Promise.resolve();
@@ -35,7 +35,7 @@ export class InProcessPart implements Part {
     this.#options = options;
     const { plan, environment, configFile, logFile } = options;
     const { level } = loadConfig({ file: configFile, environment }).log;
-    this.#log = createLogger({ name: plan.name, level, destination: new LogOutput(openLog(logFile).descriptor) });
+    this.#logger = createLogger({ name: plan.name, level, destination: new LogOutput(openLog(logFile).descriptor) });
   }
 
   get plan(): PartOptions['plan'] {
@@ -85,9 +85,9 @@ export class InProcessPart implements Part {
     this.#unready = 'it is starting';
     this.#startedMs = this.#options.clock.monotonicMs();
     const sources = { file: this.#options.configFile, environment: this.#options.environment };
-    this.#service = await this.#options.startService(loadConfig(sources), this.#log, sources);
+    this.#service = await this.#options.startService(loadConfig(sources), this.#logger, sources);
     const { ports, ended } = this.#service;
-    this.#log.info({ ports }, 'ready');
+    this.#logger.info({ ports }, 'ready');
     // If the new start fails, so does the process: its supervisor, or its user, has to know.
     void ended?.then((reason) => this.#restart(reason));
   }
@@ -96,18 +96,18 @@ export class InProcessPart implements Part {
     const service = this.#service;
     this.#service = undefined;
     if (service === undefined) return;
-    this.#log.info({ reason }, 'stopping');
+    this.#logger.info({ reason }, 'stopping');
     const { stopDeadlineMs } = this.#options;
     const late = new AbortController();
     await Promise.race([
-      stopAll(service.parts, this.#log),
+      stopAll(service.parts, this.#logger),
       delay(stopDeadlineMs, undefined, { signal: late.signal }).then(
-        () => this.#log.error({ deadlineMs: stopDeadlineMs }, 'did not stop in time'),
+        () => this.#logger.error({ deadlineMs: stopDeadlineMs }, 'did not stop in time'),
         () => {},
       ),
     ]);
     late.abort();
-    await flushLog(this.#log);
+    await flushLog(this.#logger);
   }
 
   /** Starts the service again because it asked for that, such as a node that changes to a new origin. */

@@ -8,13 +8,13 @@ import { startBridge } from '../../bridge/src/service.ts';
 import { runCommandLine } from '../../cli/src/command-line.ts';
 import type { CreatePart } from '../../cli/src/supervisor/part.ts';
 import type { ServiceName } from '../../cli/src/supervisor/plan.ts';
-import { startNodeService } from '../../cluster-node/src/service.ts';
+import { startNode } from '../../cluster-node/src/start/start-node.ts';
 import { gatewayService } from '../../gateway/src/service.ts';
 import { startWebhooks } from '../../webhooks/src/service.ts';
 import { InProcessPart } from './in-process-part.ts';
 
 const services: Readonly<Record<ServiceName, Service['start']>> = {
-  'cluster-node': startNodeService,
+  'cluster-node': startNode,
   'bff-web': startWebService,
   'bff-mobile': startMobileService,
   'bff-service': startRpcService,

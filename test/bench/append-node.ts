@@ -1,11 +1,12 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { CommitPipeline } from '@grapevine/cluster-node/core/commit-pipeline.ts';
+import type { EntryDraft } from '@grapevine/cluster-node/core/entry-draft.ts';
 import { LogTips } from '@grapevine/cluster-node/core/log-tips.ts';
-import { type EntryDraft, type PlacedPublish, Writer } from '@grapevine/cluster-node/core/writer.ts';
+import { type PlacedPublish, Writer } from '@grapevine/cluster-node/core/writer.ts';
 import { nodeHeadVerifier, signerFromKey } from '@grapevine/cluster-node/crypto/ed25519.ts';
-import { fastTreeHash } from '@grapevine/cluster-node/crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from '@grapevine/cluster-node/crypto/node-tree-hash.ts';
 import { readOrCreateOriginKey } from '@grapevine/cluster-node/data-folder/origin-key.ts';
-import { type NodeStore, openNodeStore } from '@grapevine/cluster-node/node-store.ts';
+import { type NodeStore, openNodeStore } from '@grapevine/cluster-node/open-node-store.ts';
 import { HybridClock } from '@grapevine/shared/log/hlc.ts';
 import type { Appender } from './append.ts';
 
@@ -22,7 +23,7 @@ export class NodeAppender implements Appender {
   #isWriting = false;
 
   private constructor(store: NodeStore, secret: Uint8Array) {
-    const tips = new LogTips(fastTreeHash, nodeHeadVerifier, store.log, { allows: () => true });
+    const tips = new LogTips(nodeTreeHash, nodeHeadVerifier, store.log, { allows: () => true });
     const signer = signerFromKey(secret);
     this.#store = store;
     this.#writer = new Writer(signer, tips, new HybridClock(), maxQueueBytes);

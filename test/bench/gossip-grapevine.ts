@@ -1,16 +1,17 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { localBodies } from '@grapevine/cluster-node/archive/bodies.ts';
+import { ClusterNode } from '@grapevine/cluster-node/cluster-node.ts';
 import { AheadVerifier } from '@grapevine/cluster-node/crypto/ahead-verifier.ts';
 import { generateOriginKey, signerFromKey } from '@grapevine/cluster-node/crypto/ed25519.ts';
-import { fastTreeHash } from '@grapevine/cluster-node/crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from '@grapevine/cluster-node/crypto/node-tree-hash.ts';
 import { createRepairs, createScrubber } from '@grapevine/cluster-node/damage/scrubber.fixture.ts';
 import { idleForkWatch } from '@grapevine/cluster-node/forks/fork-watch.fixture.ts';
 import type { SegmentSource } from '@grapevine/cluster-node/http/catch-up-stream.ts';
-import { ClusterNode } from '@grapevine/cluster-node/node.ts';
 import { type MessageListener, SealedTransport } from '@grapevine/cluster-node/transport/sealed-transport.ts';
 import { openUdpTransport, type UdpTransport } from '@grapevine/cluster-node/transport/udp-transport.ts';
-import { MemoryLogStore } from '@grapevine/cluster-node/views/memory-log-store.ts';
-import { type KeyRing, keyRingOf } from '@grapevine/cluster-node/wire/key-ring.ts';
+import { MemoryLogStore } from '@grapevine/cluster-node/views/memory-log-store.fixture.ts';
+import { keyRingOf } from '@grapevine/cluster-node/wire/key-ring.fixture.ts';
+import type { KeyRing } from '@grapevine/cluster-node/wire/key-ring.ts';
 import type { Address } from '@grapevine/cluster-node/wire/messages.ts';
 import { Opener, Sealer } from '@grapevine/cluster-node/wire/seal.ts';
 import { spokenVersions } from '@grapevine/cluster-node/wire/version.ts';
@@ -115,7 +116,7 @@ async function startMember(name: string, key: KeyRing, maxDatagramBytes: number,
     opener: new Opener(key, origin),
     maxDatagramBytes,
   });
-  const store = await MemoryLogStore.open(fastTreeHash);
+  const store = await MemoryLogStore.open(nodeTreeHash);
   const self = {
     name,
     origin,
@@ -139,7 +140,7 @@ async function startMember(name: string, key: KeyRing, maxDatagramBytes: number,
       expectsPeers: false,
       queueBytes,
     },
-    ports: { hash: fastTreeHash, signer, random: systemRandom },
+    ports: { hash: nodeTreeHash, signer, random: systemRandom },
     verifier: new AheadVerifier(),
     segments: noStreams,
     store: store.log,

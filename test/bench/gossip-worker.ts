@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parentPort, workerData } from 'node:worker_threads';
-import { usualDatagramBytes } from '@grapevine/cluster-node/transport/usual-datagram-bytes.ts';
+import { defaultDatagramBytes } from '@grapevine/cluster-node/transport/default-datagram-bytes.ts';
 import { GrapevineSwarm } from './gossip-grapevine.ts';
 import { GossipsubSwarm } from './gossip-libp2p.ts';
 
@@ -44,8 +44,8 @@ const standstillMs = 5_000;
 
 const { way, nodes, messages, bodyBytes } = workerData as GossipRun;
 const starts: Readonly<Record<GossipWay, (count: number) => Promise<Swarm>>> = {
-  grapevine: (count) => GrapevineSwarm.start(count, usualDatagramBytes('127.0.0.1')),
-  'grapevine-ethernet': (count) => GrapevineSwarm.start(count, usualDatagramBytes('0.0.0.0')),
+  grapevine: (count) => GrapevineSwarm.start(count, defaultDatagramBytes('127.0.0.1')),
+  'grapevine-ethernet': (count) => GrapevineSwarm.start(count, defaultDatagramBytes('0.0.0.0')),
   gossipsub: (count) => GossipsubSwarm.start(count),
 };
 const swarm = await starts[way](nodes);

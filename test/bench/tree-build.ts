@@ -1,7 +1,7 @@
 /** Runs one contender of the tree benchmark once, in a separate process: `tree-build.ts WAY LEAVES`. Sends its CPU time in milliseconds. */
 import { createHash, hash } from 'node:crypto';
 import process from 'node:process';
-import { fastTreeHash } from '@grapevine/cluster-node/crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from '@grapevine/cluster-node/crypto/node-tree-hash.ts';
 import { Frontier } from '@grapevine/shared/merkle/frontier.ts';
 import { TileWriter } from '@grapevine/shared/merkle/tiles.ts';
 import { hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
@@ -78,7 +78,7 @@ function grapevineTiles(hashes: Buffer): () => Uint8Array {
 }
 
 function grow(hashes: Buffer, append: (frontier: Frontier, segment: Uint8Array) => void): Uint8Array {
-  const frontier = new Frontier(fastTreeHash);
+  const frontier = new Frontier(nodeTreeHash);
   for (let at = 0; at < hashes.length; at += batch * hashLength) {
     append(frontier, hashes.subarray(at, at + batch * hashLength));
   }

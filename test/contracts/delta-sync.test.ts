@@ -1,9 +1,9 @@
 /** Readers that switch between nodes with different parts of the logs see every message exactly once. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { fastTreeHash } from '@grapevine/cluster-node/crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from '@grapevine/cluster-node/crypto/node-tree-hash.ts';
 import type { CheckedSegment } from '@grapevine/cluster-node/store/log-store.ts';
-import { MemoryLogStore } from '@grapevine/cluster-node/views/memory-log-store.ts';
+import { MemoryLogStore } from '@grapevine/cluster-node/views/memory-log-store.fixture.ts';
 import { decodeToken, encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
 import type { Entry } from '@grapevine/shared/log/entry.ts';
 import { SeededRandom } from '@grapevine/shared/random.ts';
@@ -62,7 +62,7 @@ test('a reader sees each message once and each origin in order, for any order of
       const segments = Array.from({ length: 1 + random.below(30) }, () =>
         origins[random.below(origins.length)]?.segment(Array.from({ length: 1 + random.below(9) }, message)),
       ).flatMap((segment) => segment ?? []);
-      const nodes = await Promise.all([0, 1, 2].map(() => MemoryLogStore.open(fastTreeHash)));
+      const nodes = await Promise.all([0, 1, 2].map(() => MemoryLogStore.open(nodeTreeHash)));
       const arrivals = nodes.map(() => new Arrivals(segments));
       const readers = [0, 1, 2].map(() => new Reader(random));
       while (arrivals.some(({ areOver }) => !areOver)) {

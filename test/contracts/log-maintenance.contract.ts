@@ -1,7 +1,7 @@
 /** Tests of `LogStore.maintain` for every storage engine. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { fastTreeHash } from '@grapevine/cluster-node/crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from '@grapevine/cluster-node/crypto/node-tree-hash.ts';
 import { sizeOf } from '@grapevine/cluster-node/store/head-record.ts';
 import { seqKey } from '@grapevine/cluster-node/store/keys.ts';
 import { eraseEntries } from '@grapevine/cluster-node/views/erasure.ts';
@@ -33,7 +33,7 @@ export function describeLogMaintenance(name: string, open: () => Promise<StoreUn
         ),
         log.maintain((batch, indexes) => {
           for (const { segment } of [one, two]) {
-            eraseEntries(batch, indexes, fastTreeHash, segment, [segment.firstSeq]);
+            eraseEntries(batch, indexes, nodeTreeHash, segment, [segment.firstSeq]);
           }
         }),
         log.commit([three]),

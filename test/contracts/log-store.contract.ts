@@ -1,7 +1,7 @@
 /** Tests of `LogStore` and its `Views` for every storage engine (invariants D1 to D3 of log-store.ts). */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { fastTreeHash } from '@grapevine/cluster-node/crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from '@grapevine/cluster-node/crypto/node-tree-hash.ts';
 import type { CheckedSegment } from '@grapevine/cluster-node/store/log-store.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { toHex } from '@grapevine/shared/log/bytes.ts';
@@ -46,7 +46,7 @@ export function describeLogStore(name: string, open: () => Promise<StoreUnderTes
         );
         assert.deepEqual(hexOf(log.segmentsFrom(origin.id, 0, 1e9)), hexOf(bytesOf(segments)));
         for (const { segment } of segments) {
-          assert.equal(toHex(rootAt(log.tree(origin.id), fastTreeHash, segment.head.size)), toHex(segment.head.root));
+          assert.equal(toHex(rootAt(log.tree(origin.id), nodeTreeHash, segment.head.size)), toHex(segment.head.root));
         }
       };
       check(first);
@@ -81,9 +81,9 @@ export function describeLogStore(name: string, open: () => Promise<StoreUnderTes
       for (const { segment } of segments) {
         const { size, root } = segment.head;
         for (let index = 0; index < size; index++) {
-          const path = inclusionProof(tree, fastTreeHash, index, size);
+          const path = inclusionProof(tree, nodeTreeHash, index, size);
           const leafHash = tree.node(0, index);
-          assert.ok(verifyInclusion({ hash: fastTreeHash, leafHash, index, size, path, root }));
+          assert.ok(verifyInclusion({ hash: nodeTreeHash, leafHash, index, size, path, root }));
         }
       }
     });

@@ -3,18 +3,18 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { nodeHeadVerifier } from '@grapevine/cluster-node/crypto/ed25519.ts';
-import { fastTreeHash } from '@grapevine/cluster-node/crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from '@grapevine/cluster-node/crypto/node-tree-hash.ts';
 import { Problems } from '@grapevine/cluster-node/fsck/problems.ts';
 import { checkData, fsck } from '@grapevine/cluster-node/fsck.ts';
-import { openNodeStore } from '@grapevine/cluster-node/node-store.ts';
-import { MemoryLogStore } from '@grapevine/cluster-node/views/memory-log-store.ts';
+import { openNodeStore } from '@grapevine/cluster-node/open-node-store.ts';
+import { MemoryLogStore } from '@grapevine/cluster-node/views/memory-log-store.fixture.ts';
 import { describeLogMaintenance } from './log-maintenance.contract.ts';
 import { describeLogStore } from './log-store.contract.ts';
 import { describeRetention } from './retention.contract.ts';
 import type { StoreUnderTest } from './store-under-test.ts';
 
 for (const describeContract of [describeLogStore, describeLogMaintenance, describeRetention]) {
-  describeContract('memory', async () => memoryStore(await MemoryLogStore.open(fastTreeHash)));
+  describeContract('memory', async () => memoryStore(await MemoryLogStore.open(nodeTreeHash)));
   describeContract('LMDB', () => lmdbStore(mkdtempSync(join(tmpdir(), 'grapevine-store-'))));
 }
 
@@ -24,7 +24,7 @@ function memoryStore(memory: MemoryLogStore): StoreUnderTest {
     views: memory.log.views,
     restart: async () => {
       const problems = new Problems();
-      checkData(memory.disk, { hash: fastTreeHash, verifier: nodeHeadVerifier }, problems);
+      checkData(memory.disk, { hash: nodeTreeHash, verifier: nodeHeadVerifier }, problems);
       assert.deepEqual(problems.list(), []);
       return memoryStore(await memory.crash());
     },

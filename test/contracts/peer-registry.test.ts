@@ -48,7 +48,7 @@ async function openDns(
   await write(peers);
   const { log, lines } = recordingLog();
   const servers = [server.address];
-  const registry = await DnsRegistry.open({ ...question, family: 4, intervalMs: 20, servers, log });
+  const registry = await DnsRegistry.open({ ...question, family: 4, intervalMs: 20, servers, logger: log });
   t.after(() => registry.stop());
   const damage = [
     {
@@ -81,7 +81,7 @@ test('DNS, AAAA: a node that listens on IPv6 uses IPv6 addresses', async (t) => 
   const name = 'grapevine.test';
   server.zone = new Map([[name, ['127.0.0.1', '2001:db8:0:0:0:0:0:1']]]);
   const { log } = recordingLog();
-  const options = { name, port: gossipPort, intervalMs: 60_000, servers: [server.address], log };
+  const options = { name, port: gossipPort, intervalMs: 60_000, servers: [server.address], logger: log };
   const registry = await DnsRegistry.open({ ...options, family: 6 });
   t.after(() => registry.stop());
   assert.deepEqual(registry.peers(), [{ host: '2001:db8::1', port: gossipPort }]);
@@ -95,7 +95,7 @@ test('DNS: a short name is looked up in the search list, after the unchanged nam
   t.after(() => server[Symbol.asyncDispose]());
   const { log } = recordingLog();
   const searchList = async (): Promise<readonly string[]> => ['absent.test', 'svc.test'];
-  const options = { intervalMs: 60_000, servers: [server.address], family: 4, searchList, log } as const;
+  const options = { intervalMs: 60_000, servers: [server.address], family: 4, searchList, logger: log } as const;
   const peersAt = async (name: string, port?: number): Promise<readonly PeerAddress[]> => {
     const registry = await DnsRegistry.open({ ...options, name, port });
     t.after(() => registry.stop());
@@ -132,7 +132,7 @@ async function openFile(t: TestContext, peers: readonly string[]): Promise<Regis
   };
   await write(peers);
   const { log, lines } = recordingLog();
-  const registry = await FileRegistry.open({ path, log, pollMs: 20 });
+  const registry = await FileRegistry.open({ path, logger: log, pollMs: 20 });
   t.after(() => registry.stop());
   const damage = [
     { reason: /expected a line break at the end/, make: () => writeFile(path, '127.0.0.2:7202\n127.0.0.2:72') },

@@ -1,11 +1,11 @@
 /** Tests of retention for every storage engine. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { fastTreeHash } from '@grapevine/cluster-node/crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from '@grapevine/cluster-node/crypto/node-tree-hash.ts';
 import { Retention } from '@grapevine/cluster-node/retention/retention.ts';
 import { RetentionRules } from '@grapevine/cluster-node/retention/rules.ts';
 import type { CheckedSegment, LogStore } from '@grapevine/cluster-node/store/log-store.ts';
-import { MemoryLogStore } from '@grapevine/cluster-node/views/memory-log-store.ts';
+import { MemoryLogStore } from '@grapevine/cluster-node/views/memory-log-store.fixture.ts';
 import { checkSegmentContent, decodeSegment } from '@grapevine/cluster-node/wire/segment.ts';
 import { ManualClock } from '@grapevine/shared/clock.ts';
 import type { RetentionRule } from '@grapevine/shared/config/schema.ts';
@@ -44,11 +44,11 @@ export function describeRetention(name: string, open: () => Promise<StoreUnderTe
       assert.equal(views.topic('short')?.count, 1);
       assert.deepEqual(views.locate(idOf(old, 2)), { origin: origin.id, seq: 2 });
       const { size, root } = recent.segment.head;
-      assert.equal(toHex(rootAt(log.tree(origin.id), fastTreeHash, size)), toHex(root));
+      assert.equal(toHex(rootAt(log.tree(origin.id), nodeTreeHash, size)), toHex(root));
       for (let index = 0; index < size; index++) {
-        const path = inclusionProof(log.tree(origin.id), fastTreeHash, index, size);
+        const path = inclusionProof(log.tree(origin.id), nodeTreeHash, index, size);
         const leafHash = Uint8Array.fromHex(idOf(index < 3 ? old : recent, index < 3 ? index : index - 3));
-        assert.ok(verifyInclusion({ hash: fastTreeHash, leafHash, index, size, path, root }));
+        assert.ok(verifyInclusion({ hash: nodeTreeHash, leafHash, index, size, path, root }));
       }
       await retention.runAt(700);
       assert.deepEqual(heldIn({ log }, origin), [false, false, false, false, true]);
@@ -176,7 +176,7 @@ export function describeRetention(name: string, open: () => Promise<StoreUnderTe
               const left = await storedSegments(log, segments);
               const model = new ViewsModel(left);
               model.check((await restart()).views);
-              const rebuilt = await MemoryLogStore.open(fastTreeHash);
+              const rebuilt = await MemoryLogStore.open(nodeTreeHash);
               for (const segment of shuffled(left, roll)) await rebuilt.log.commit([segment]);
               model.check(rebuilt.log.views);
               checked.push(left);
@@ -201,7 +201,7 @@ class RetentionUnderTest {
     this.#retention = new Retention({
       rules: new RetentionRules(rules),
       store,
-      hash: fastTreeHash,
+      hash: nodeTreeHash,
       clock: this.#clock,
       logger,
       onDamage: (damage) => assert.fail(damage),
@@ -293,7 +293,7 @@ async function storedSegments(log: LogStore, committed: readonly CheckedSegment[
     const entries = checkSegmentContent(segment);
     assert.ok(entries);
     const leaves = segment.records.map((record) =>
-      record.kind === 'entry' ? fastTreeHash.leaf(record.bytes) : record.leafHash,
+      record.kind === 'entry' ? nodeTreeHash.leaf(record.bytes) : record.leafHash,
     );
     assert.equal(toHex(Buffer.concat(leaves)), toHex(before.leafHashes));
     return { ...before, segment, entries };

@@ -1,4 +1,4 @@
-import { MemoryNetwork } from '@grapevine/cluster-node/transport/memory-transport.ts';
+import { MemoryNetwork } from '@grapevine/cluster-node/transport/memory-transport.fixture.ts';
 import { openUdpTransport } from '@grapevine/cluster-node/transport/udp-transport.ts';
 import { transportContract } from './transport.contract.ts';
 

@@ -1,10 +1,10 @@
 /** Creates hostile datagrams and checks how the receiving code handles them. The same seed gives the same sequence. */
 import assert from 'node:assert/strict';
+import { CleartextSealer } from '@grapevine/cluster-node/wire/cleartext.ts';
 import { decodeMessage, encodeMessage } from '@grapevine/cluster-node/wire/codec.ts';
 import { Reassembly } from '@grapevine/cluster-node/wire/fragments.ts';
-import { keyRingOf } from '@grapevine/cluster-node/wire/key-ring.ts';
+import { keyRingOf } from '@grapevine/cluster-node/wire/key-ring.fixture.ts';
 import type { NodeMessage } from '@grapevine/cluster-node/wire/messages.ts';
-import { PlainSealer } from '@grapevine/cluster-node/wire/plain.ts';
 import { Opener, Sealer } from '@grapevine/cluster-node/wire/seal.ts';
 import { checkSegmentContent, decodeSegment } from '@grapevine/cluster-node/wire/segment.ts';
 import { DecodeError } from '@grapevine/shared/log/decode-error.ts';
@@ -34,7 +34,7 @@ export class DatagramFuzzer {
   readonly #mutator: Mutator;
   readonly #plaintexts: readonly Uint8Array[];
   readonly #sealer = new Sealer({ key: ring.sealing, sender: attackerOrigin, bootEpoch });
-  readonly #plain = new PlainSealer(attackerOrigin);
+  readonly #plain = new CleartextSealer(attackerOrigin);
   readonly #opener = new Opener(ring, receiverOrigin);
   readonly #reassembly = new Reassembly(reassemblyBytes);
 

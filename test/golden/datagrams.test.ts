@@ -5,10 +5,10 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { CleartextOpener, CleartextSealer } from '@grapevine/cluster-node/wire/cleartext.ts';
 import { decodeMessage, encodeMessage } from '@grapevine/cluster-node/wire/codec.ts';
-import { keyRingOf } from '@grapevine/cluster-node/wire/key-ring.ts';
+import { keyRingOf } from '@grapevine/cluster-node/wire/key-ring.fixture.ts';
 import { everyOrigin, type NodeMessage } from '@grapevine/cluster-node/wire/messages.ts';
-import { PlainOpener, PlainSealer } from '@grapevine/cluster-node/wire/plain.ts';
 import { Opener, Sealer } from '@grapevine/cluster-node/wire/seal.ts';
 import { encodeFrames, FrameDecoder } from '@grapevine/cluster-node/wire/segment-frames.ts';
 import { fromHex, toHex } from '@grapevine/shared/log/bytes.ts';
@@ -131,6 +131,6 @@ test('the bytes of a stream of segments', () => {
 
 test('the bytes of a plain nudge', () => {
   const nudge = fromHex(golden.messages['nudge'] ?? '');
-  assert.equal(toHex(new PlainSealer(a).seal(nudge)), golden.plain);
-  assert.deepEqual(new PlainOpener(b).open(fromHex(golden.plain)), { sender: a, plaintext: nudge });
+  assert.equal(toHex(new CleartextSealer(a).seal(nudge)), golden.plain);
+  assert.deepEqual(new CleartextOpener(b).open(fromHex(golden.plain)), { sender: a, plaintext: nudge });
 });

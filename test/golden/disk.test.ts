@@ -6,7 +6,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { fastTreeHash } from '@grapevine/cluster-node/crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from '@grapevine/cluster-node/crypto/node-tree-hash.ts';
 import { noteFork } from '@grapevine/cluster-node/forks/fork-log.ts';
 import { restartProgress, writeAgeCursor, writeCut } from '@grapevine/cluster-node/retention/progress.ts';
 import { encodeStoredSegment } from '@grapevine/cluster-node/store/archived-segment.ts';
@@ -24,7 +24,7 @@ import { type Change, tables } from '@grapevine/cluster-node/store/key-value.ts'
 import { everything } from '@grapevine/cluster-node/store/keys.ts';
 import type { CheckedSegment } from '@grapevine/cluster-node/store/log-store.ts';
 import { putQuarantined } from '@grapevine/cluster-node/store/quarantine.ts';
-import { MemoryLogStore } from '@grapevine/cluster-node/views/memory-log-store.ts';
+import { MemoryLogStore } from '@grapevine/cluster-node/views/memory-log-store.fixture.ts';
 import { allRecords } from '@grapevine/cluster-node/views/state-records.ts';
 import { withoutBody } from '@grapevine/cluster-node/wire/archived-record.ts';
 import { decodeSegment } from '@grapevine/cluster-node/wire/segment.ts';
@@ -55,7 +55,7 @@ async function observed(): Promise<z.infer<typeof schema>> {
     { topic: 'a', erased: true },
     { topic: 'a', author: 'bob', body: 'ü' },
   ]);
-  const store = await MemoryLogStore.open(fastTreeHash);
+  const store = await MemoryLogStore.open(nodeTreeHash);
   await store.log.commit([first]);
   await store.log.commit([late.segment([{ topic: 'a' }]), early.segment([{ topic: 'a', idempotencyKey: 'k' }])]);
   // Enough more to have the newest index records flushed to runs.
@@ -103,7 +103,7 @@ function withoutFirstBody({ segment, entries, leafHashes }: CheckedSegment): Uin
 }
 
 async function stateRecords(): Promise<Record<string, string>> {
-  const store = await MemoryLogStore.open(fastTreeHash);
+  const store = await MemoryLogStore.open(nodeTreeHash);
   const messages = [{ key: 'k' }, { key: 'k', body: 'newer' }, { key: 'ended', body: '' }];
   await store.log.commit([new OriginLog('early').segment(messages)]);
   const records = [...store.disk.range('meta', allRecords)];

@@ -1,4 +1,4 @@
-import { fastTreeHash } from '@grapevine/cluster-node/crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from '@grapevine/cluster-node/crypto/node-tree-hash.ts';
 import { Eraser } from '@grapevine/cluster-node/retention/eraser.ts';
 import { Retention } from '@grapevine/cluster-node/retention/retention.ts';
 import { RetentionRules } from '@grapevine/cluster-node/retention/rules.ts';
@@ -44,7 +44,7 @@ export function retentionOf(settings: Settings, store: LogStore, clock: Clock): 
   return new Retention({
     rules: rulesOf(settings),
     store,
-    hash: fastTreeHash,
+    hash: nodeTreeHash,
     clock,
     logger: unheard,
     onDamage: () => undefined,
@@ -57,7 +57,7 @@ export function eraserOf(store: IndexedLogStore, clock: Clock): Eraser {
     erasures: store.erasures,
     store,
     wipe: () => Promise.resolve(),
-    hash: fastTreeHash,
+    hash: nodeTreeHash,
     clock,
     logger: unheard,
     onDamage: () => undefined,

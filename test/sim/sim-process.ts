@@ -1,17 +1,17 @@
 import { LogCloser } from '@grapevine/cluster-node/closed-logs/log-closer.ts';
+import type { EntryDraft } from '@grapevine/cluster-node/core/entry-draft.ts';
 import type { PublishOrder, ReplicaEffect, ReplicaEvent } from '@grapevine/cluster-node/core/events.ts';
 import { Replica, type ReplicaOptions } from '@grapevine/cluster-node/core/replica.ts';
-import type { EntryDraft } from '@grapevine/cluster-node/core/writer.ts';
-import { fastTreeHash } from '@grapevine/cluster-node/crypto/fast-tree-hash.ts';
-import type { PublishOutcome } from '@grapevine/cluster-node/node-service.ts';
+import { nodeTreeHash } from '@grapevine/cluster-node/crypto/node-tree-hash.ts';
+import type { PublishOutcome } from '@grapevine/cluster-node/publisher.ts';
 import { Publisher } from '@grapevine/cluster-node/publisher.ts';
 import type { LogStore } from '@grapevine/cluster-node/store/log-store.ts';
 import { SealedTransport } from '@grapevine/cluster-node/transport/sealed-transport.ts';
 import { endRecord } from '@grapevine/cluster-node/views/ended-repetitions.ts';
 import type { IndexedLogStore } from '@grapevine/cluster-node/views/indexed-log-store.ts';
 import { erasureRecord, withCopies } from '@grapevine/cluster-node/views/requested-erasures.ts';
+import { CleartextOpener, CleartextSealer } from '@grapevine/cluster-node/wire/cleartext.ts';
 import type { Address } from '@grapevine/cluster-node/wire/messages.ts';
-import { PlainOpener, PlainSealer } from '@grapevine/cluster-node/wire/plain.ts';
 import { Opener, Sealer } from '@grapevine/cluster-node/wire/seal.ts';
 import { spokenVersions } from '@grapevine/cluster-node/wire/version.ts';
 import type { Clock } from '@grapevine/shared/clock.ts';
@@ -64,7 +64,7 @@ export class SimProcess {
     });
     this.replica = new Replica(this.#options(), {
       log: disk.log,
-      hash: fastTreeHash,
+      hash: nodeTreeHash,
       verifier: world.signatures.verifier,
       signer,
       random,
@@ -208,10 +208,11 @@ export class SimProcess {
     return seeds.filter((seed) => seed !== index).map(addressOf);
   }
 
-  #protection(): { sealer: Sealer | PlainSealer; opener: Opener | PlainOpener } {
+  #protection(): { sealer: Sealer | CleartextSealer; opener: Opener | CleartextOpener } {
     const { signer, keyFile, bootEpoch } = this.#machine;
     const { origin } = signer;
-    if (!this.#world.settings.sealed) return { sealer: new PlainSealer(origin), opener: new PlainOpener(origin) };
+    if (!this.#world.settings.sealed)
+      return { sealer: new CleartextSealer(origin), opener: new CleartextOpener(origin) };
     const ring = clusterKeys(keyFile);
     return { sealer: new Sealer({ key: ring.sealing, sender: origin, bootEpoch }), opener: new Opener(ring, origin) };
   }
@@ -292,7 +293,7 @@ export class SimProcess {
 
   #scrubOf(store: LogStore): SimScrub {
     const { signatures, situations } = this.#world;
-    const checks = { hash: fastTreeHash, verifier: signatures.verifier };
+    const checks = { hash: nodeTreeHash, verifier: signatures.verifier };
     return new SimScrub({
       store,
       checks,

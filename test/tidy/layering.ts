@@ -80,9 +80,9 @@ const bannedInCores: readonly { readonly pattern: RegExp; readonly instead: stri
   },
   {
     pattern: /\bset(Timeout|Interval|Immediate)\b|\bqueueMicrotask\b/,
-    instead: 'return an effect; node.ts sets the timers',
+    instead: 'return an effect; cluster-node.ts sets the timers',
   },
-  { pattern: /\bfetch\(|\bconsole\.\w/, instead: 'return an effect; node.ts carries it out' },
+  { pattern: /\bfetch\(|\bconsole\.\w/, instead: 'return an effect; cluster-node.ts carries it out' },
 ];
 
 /** Cores use no clock, randomness or timers. Neither they nor the files that they load import Node's modules for I/O. */

@@ -116,7 +116,7 @@ async function supervise(
   const { node, gateway, bffWeb, bffMobile, bffService } = options.config;
   const files = node.tls ?? gateway.upstreamTls ?? bffWeb.tls ?? bffMobile.tls ?? bffService.tls;
   await using opened = new AsyncDisposableStack();
-  const tls = files === undefined ? undefined : await MutualTls.open({ files, log: silent });
+  const tls = files === undefined ? undefined : await MutualTls.open({ files, logger: silent });
   opened.defer(() => tls?.stop());
   let isReady = false;
   const supervisor = new Supervisor({

@@ -4,20 +4,20 @@ import { ManualClock } from '@grapevine/shared/clock.ts';
 import { createLogger } from '@grapevine/shared/logging.ts';
 import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
 import { nodeHeadVerifier } from '../crypto/ed25519.ts';
-import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
 import { checkArchive } from '../fsck/check-archive.ts';
 import { Problems } from '../fsck/problems.ts';
 import { checkData } from '../fsck.ts';
 import { Slice } from '../retention/slice.ts';
 import { noWork } from '../retention/unfinished-work.ts';
 import { segmentAt } from '../store/stored-log.ts';
-import { MemoryLogStore } from '../views/memory-log-store.ts';
+import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 import { archiveFailure } from './archive-failure.ts';
 import { ArchiveReader } from './archive-reader.ts';
 import { Archiver } from './archiver.ts';
 import { MemoryArchive } from './memory-archive.fixture.ts';
 
-const checks = { hash: fastTreeHash, verifier: nodeHeadVerifier };
+const checks = { hash: nodeTreeHash, verifier: nodeHeadVerifier };
 
 /** The database always uses far more than it may, so that everything is removed. */
 const alwaysTooMany = () => 1e12;
@@ -25,9 +25,9 @@ const alwaysTooMany = () => 1e12;
 /** A node with a log of its own, which it can move to `archive`. */
 async function openNode({ archive = new MemoryArchive(), work = noWork, usedBytes = alwaysTooMany } = {}) {
   const clock = new ManualClock();
-  const { log, disk } = await MemoryLogStore.open(fastTreeHash);
+  const { log, disk } = await MemoryLogStore.open(nodeTreeHash);
   const own = new OriginLog('own');
-  const reader = new ArchiveReader({ archive, data: log.flushed, hash: fastTreeHash });
+  const reader = new ArchiveReader({ archive, data: log.flushed, hash: nodeTreeHash });
   log.restoreWith((segment) => reader.segment(segment));
   const archiver = new Archiver({
     archive,
@@ -36,7 +36,7 @@ async function openNode({ archive = new MemoryArchive(), work = noWork, usedByte
     ownOrigin: own.id,
     options: { maxDiskBytes: 1 },
     work,
-    hash: fastTreeHash,
+    hash: nodeTreeHash,
     clock,
     logger: createLogger({ name: 'test', level: 'silent' }),
     onDamage: (damage) => assert.fail(damage),
@@ -127,7 +127,7 @@ describe('archiving', () => {
     await run();
     const erased = page(log)[150];
     await log.maintain((batch, indexes) => {
-      const slice = new Slice(batch, indexes, fastTreeHash);
+      const slice = new Slice(batch, indexes, nodeTreeHash);
       slice.erase(segmentAt(batch, own.id, 150), [150]);
       assert.deepEqual(slice.damage, []);
     });
@@ -145,7 +145,7 @@ describe('archiving', () => {
       for (const seq of [0, 100, 160, 161]) {
         const segment = segmentAt(batch, own.id, seq);
         const all = segment.records.map((_, i) => seq + i);
-        new Slice(batch, indexes, fastTreeHash).erase(segment, all);
+        new Slice(batch, indexes, nodeTreeHash).erase(segment, all);
       }
     });
     clock.advance(5_000);
@@ -214,10 +214,10 @@ describe('archiving', () => {
     await node.run();
     const problems = new Problems();
     t.mock.method(archive, 'get', () => Promise.reject(archiveFailure('it is late')), { times: 2 });
-    await checkArchive(disk, archive, fastTreeHash, problems);
+    await checkArchive(disk, archive, nodeTreeHash, problems);
     assert.deepEqual(problems.list(), []);
     archive.isDown = true;
-    await checkArchive(disk, archive, fastTreeHash, problems);
+    await checkArchive(disk, archive, nodeTreeHash, problems);
     assert.match(problems.list()[0], /The archive cannot be used now/);
   });
 
@@ -228,12 +228,12 @@ describe('archiving', () => {
     await node.run();
     const check = async () => {
       const problems = new Problems();
-      await checkArchive(disk, archive, fastTreeHash, problems);
+      await checkArchive(disk, archive, nodeTreeHash, problems);
       return problems.list();
     };
     assert.deepEqual(await check(), []);
     await log.maintain((batch, indexes) =>
-      new Slice(batch, indexes, fastTreeHash).erase(segmentAt(batch, own.id, 150), [150]),
+      new Slice(batch, indexes, nodeTreeHash).erase(segmentAt(batch, own.id, 150), [150]),
     );
     const name = archive.objects.keys().next().value;
     assert.deepEqual(await check(), [

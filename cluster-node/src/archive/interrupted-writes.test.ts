@@ -9,11 +9,11 @@ import { faultKinds, Relay, randomFault } from '@grapevine/test/fixtures/relay.t
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { Objm } from '@nats-io/obj';
-import { fastTreeHash as hash } from '../crypto/fast-tree-hash.ts';
+import { nodeTreeHash as hash } from '../crypto/node-tree-hash.ts';
 import { Slice } from '../retention/slice.ts';
 import { noWork } from '../retention/unfinished-work.ts';
 import { segmentAt } from '../store/stored-log.ts';
-import { MemoryLogStore } from '../views/memory-log-store.ts';
+import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 import { ArchiveReader } from './archive-reader.ts';
 import { Archiver } from './archiver.ts';
 import { objectsOf } from './blocks.ts';

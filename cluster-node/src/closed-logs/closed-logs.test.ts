@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decodeToken, encodeToken, joinTokens } from '@grapevine/shared/contracts/consistency-token.ts';
 import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
-import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
-import { MemoryLogStore } from '../views/memory-log-store.ts';
+import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
+import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 import { closingRecord } from './closing-record.ts';
 
 const everyTopic = new Set();
@@ -14,7 +14,7 @@ const history = gone.map((log) => log.segment([{ body: `${log.id} a` }, { body: 
 const sizesOf = (logs) => logs.map(({ id }) => ({ origin: id, size: 2 }));
 
 async function storeWith(...segments) {
-  const { log } = await MemoryLogStore.open(fastTreeHash);
+  const { log } = await MemoryLogStore.open(nodeTreeHash);
   for (const segment of segments) await log.commit([segment]);
   return log;
 }

@@ -1,6 +1,6 @@
 import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
 import { closedLogsTopic } from '@grapevine/shared/log/internal-topics.ts';
-import type { LogPosition } from '../core/writer.ts';
+import type { LogPosition } from '../core/entry-draft.ts';
 import type { LocalEntry } from '../wire/archived-record.ts';
 import type { OriginSize } from '../wire/messages.ts';
 import { closingIn } from './closing-record.ts';

@@ -3,7 +3,7 @@ import { DecodeError } from '@grapevine/shared/log/decode-error.ts';
 
 import { originLength } from '@grapevine/shared/log/head.ts';
 import { closedLogsTopic, recordMark } from '@grapevine/shared/log/internal-topics.ts';
-import type { EntryDraft, LogPosition } from '../core/writer.ts';
+import type { EntryDraft, LogPosition } from '../core/entry-draft.ts';
 import type { LocalEntry } from '../wire/archived-record.ts';
 import type { OriginSize } from '../wire/messages.ts';
 

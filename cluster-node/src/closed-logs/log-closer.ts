@@ -1,8 +1,8 @@
 import type { Stoppable } from '@grapevine/shared/lifecycle.ts';
 import type { Logger } from 'pino';
 import { BackgroundTask } from '../background-task.ts';
+import type { EntryDraft } from '../core/entry-draft.ts';
 import type { Replica } from '../core/replica.ts';
-import type { EntryDraft } from '../core/writer.ts';
 import type { ClosedLogs } from './closed-logs.ts';
 import { type ClosingRecord, closingRecord, maxLogsPerClosing } from './closing-record.ts';
 

@@ -1,5 +1,6 @@
+import type { LogPosition } from './entry-draft.ts';
 import type { SettledOrder } from './gossip.ts';
-import type { LogPosition, Placement } from './writer.ts';
+import type { Placement } from './writer.ts';
 
 /** A publish that waits until enough nodes have its messages. This node has flushed all of them. */
 export interface AwaitedPublish {

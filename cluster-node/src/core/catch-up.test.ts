@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { beforeEach, describe, it } from 'node:test';
-import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
 import { decodeSegment, type Segment } from '../wire/segment.ts';
 import { CatchUpCoordinator } from './catch-up.ts';
 import type { ReplicaEffect } from './events.ts';
@@ -20,7 +20,7 @@ describe('a catch-up', () => {
 
   beforeEach(() => {
     origin = new TestOrigin(1);
-    flushed = new FlushedLog(fastTreeHash, [], emptyLog.closedLogs);
+    flushed = new FlushedLog(nodeTreeHash, [], emptyLog.closedLogs);
     effects = [];
     catchUp = new CatchUpCoordinator(thresholdBytes, {
       tips: tipsOver(),

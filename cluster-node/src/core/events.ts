@@ -1,8 +1,9 @@
 import type { CheckedSegment } from '../store/log-store.ts';
 import type { Address, MemberDigest, NodeMessage } from '../wire/messages.ts';
 import type { Segment } from '../wire/segment.ts';
+import type { EntryDraft, LogPosition } from './entry-draft.ts';
 import type { RefusalReason } from './log-tips.ts';
-import type { EntryDraft, LogPosition, Placement } from './writer.ts';
+import type { Placement } from './writer.ts';
 
 /** Messages that this node commits together, all or none. They may span segments, which replicate separately. */
 export interface PublishOrder {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
-import { MemoryLogStore } from '../views/memory-log-store.ts';
+import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
+import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 import { decodeSegment, encodeSegment, type Segment } from '../wire/segment.ts';
 import { draft, TestOrigin, tipsOver } from './origin.fixture.ts';
 
@@ -30,12 +30,12 @@ describe('log tips', () => {
     const [common, next] = [one.segment(3), one.segment(2)];
     other.segment(3);
     const [branch, further] = [other.write(draft(20))[0] ?? assert.fail(), other.segment(2)];
-    const store = await MemoryLogStore.open(fastTreeHash);
+    const store = await MemoryLogStore.open(nodeTreeHash);
     await store.log.commit([common, next]);
     const tips = tipsOver(store.log);
     tips.hold(one.signer.origin);
     assert.equal(tips.extend(one.segment().segment, peer).kind, 'early');
-    const replaced = await MemoryLogStore.open(fastTreeHash);
+    const replaced = await MemoryLogStore.open(nodeTreeHash);
     await replaced.log.commit([common, branch]);
     const [head] = replaced.log.heads();
     const after = tipsOver(replaced.log);

@@ -3,12 +3,13 @@ import { HybridClock } from '@grapevine/shared/log/hlc.ts';
 import { SeededRandom } from '@grapevine/shared/random.ts';
 import { ClosedLogs } from '../closed-logs/closed-logs.ts';
 import { nodeHeadVerifier, signerFromKey } from '../crypto/ed25519.ts';
-import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
 import type { CheckedSegment } from '../store/log-store.ts';
 import { decodeSegment, encodeSegment, type Segment, type SegmentRecord } from '../wire/segment.ts';
+import type { EntryDraft } from './entry-draft.ts';
 import { LogTips } from './log-tips.ts';
 import type { LogReader } from './ports.ts';
-import { type EntryDraft, Writer } from './writer.ts';
+import { Writer } from './writer.ts';
 
 /** A log without entries. */
 export const emptyLog: LogReader = {
@@ -23,7 +24,7 @@ export const emptyLog: LogReader = {
 };
 
 export function tipsOver(log: LogReader = emptyLog, allowsErased = true): LogTips {
-  return new LogTips(fastTreeHash, nodeHeadVerifier, log, {
+  return new LogTips(nodeTreeHash, nodeHeadVerifier, log, {
     allows: ({ records }) => allowsErased || records.every(({ kind }) => kind === 'entry'),
   });
 }

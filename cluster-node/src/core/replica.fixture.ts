@@ -1,13 +1,13 @@
 import type { HeadSigner } from '@grapevine/shared/log/head.ts';
 import { SeededRandom } from '@grapevine/shared/random.ts';
 import { nodeHeadVerifier, signerFromKey } from '../crypto/ed25519.ts';
-import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
-import { MemoryLogStore } from '../views/memory-log-store.ts';
+import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
+import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 import type { Address, MemberDigest } from '../wire/messages.ts';
+import type { EntryDraft } from './entry-draft.ts';
 import type { ReplicaEffect, ReplicaEvent } from './events.ts';
 import { record } from './member.fixture.ts';
 import { Replica, type ReplicaOptions } from './replica.ts';
-import type { EntryDraft } from './writer.ts';
 
 type Sent = Extract<ReplicaEffect, { type: 'send' }>;
 
@@ -51,12 +51,12 @@ export class TestReplica {
         smallestRetentionMs: Number.POSITIVE_INFINITY,
         ...changes,
       },
-      { log: store.log, hash: fastTreeHash, verifier: nodeHeadVerifier, signer: this.signer, random },
+      { log: store.log, hash: nodeTreeHash, verifier: nodeHeadVerifier, signer: this.signer, random },
     );
   }
 
   static async start(options: TestReplicaOptions): Promise<TestReplica> {
-    return new TestReplica(options, await MemoryLogStore.open(fastTreeHash));
+    return new TestReplica(options, await MemoryLogStore.open(nodeTreeHash));
   }
 
   get sent(): readonly Sent[] {

@@ -4,6 +4,7 @@ import type { MemberDigest, NodeMessage } from '../wire/messages.ts';
 import { AckTracker, type Cluster } from './acks.ts';
 import { CatchUpCoordinator, type CatchUpCounts, type CatchUpProgress } from './catch-up.ts';
 import { CommitPipeline } from './commit-pipeline.ts';
+import type { LogPosition } from './entry-draft.ts';
 import { ErasureGuard } from './erasure-guard.ts';
 import type {
   HoldersOrder,
@@ -20,7 +21,7 @@ import { LogTips } from './log-tips.ts';
 import type { Membership } from './membership.ts';
 import type { CorePorts, LogReader, Now } from './ports.ts';
 import type { ReceivedSegments } from './puller.ts';
-import { type LogPosition, Writer } from './writer.ts';
+import { Writer } from './writer.ts';
 
 export interface ReplicaOptions extends GossipOptions {
   /** Bytes of publishes that may wait for a commit. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { SignedHead } from '@grapevine/shared/log/head.ts';
-import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
 import { FlushedLog } from './flushed-log.ts';
 import { emptyLog } from './origin.fixture.ts';
 import { StableClocks } from './stable-clocks.ts';
@@ -10,7 +10,7 @@ const [own, peer, third] = ['0a', '0b', '0c'].map((byte) => byte.repeat(16)) as 
 
 /** A node with given flushed logs, and what it concludes from reports of `peer`. */
 class Node {
-  readonly flushed = new FlushedLog(fastTreeHash, [], emptyLog.closedLogs);
+  readonly flushed = new FlushedLog(nodeTreeHash, [], emptyLog.closedLogs);
   readonly marks = new StableClocks(own, this.flushed);
 
   flush(origin: string, size: number, hlc: bigint): void {

@@ -5,11 +5,9 @@ import { type HybridClock, hlcToHex } from '@grapevine/shared/log/hlc.ts';
 import { hashAt } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { CheckedSegment } from '../store/log-store.ts';
 import { maxSegmentRecords } from '../wire/segment.ts';
+import type { EntryDraft } from './entry-draft.ts';
 import type { LogTips } from './log-tips.ts';
 import { signSegment } from './sign-segment.ts';
-
-/** A message that a client publishes, before it has a position in a log. */
-export type EntryDraft = Omit<Entry, 'origin' | 'seq' | 'hlc'>;
 
 /** The id, position and time that a draft received. */
 export interface Placement {
@@ -18,12 +16,6 @@ export interface Placement {
   readonly seq: number;
   /** 16 hexadecimal digits. */
   readonly hlc: string;
-}
-
-/** The position of one message among all logs. */
-export interface LogPosition {
-  readonly origin: string;
-  readonly seq: number;
 }
 
 /** Drafts that were published together, in order. */

@@ -13,8 +13,8 @@ import {
 } from '@grapevine/shared/log/head.ts';
 import { pooledBytes } from '@grapevine/shared/log/pooled-bytes.ts';
 import { LRUCache } from 'lru-cache';
-import { sha256 } from './fast-tree-hash.ts';
 import { libsodium } from './libsodium.ts';
+import { sha256 } from './node-tree-hash.ts';
 
 const signatureBytes = 64;
 

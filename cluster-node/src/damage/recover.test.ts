@@ -3,15 +3,15 @@ import { beforeEach, describe, it } from 'node:test';
 import { SeededRandom } from '@grapevine/shared/random.ts';
 import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
 import { nodeHeadVerifier } from '../crypto/ed25519.ts';
-import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
 import { DataDamage } from '../store/damage.ts';
 import type { KeyValue, Table } from '../store/key-value.ts';
 import { everything, seqKey } from '../store/keys.ts';
-import type { MemoryKeyValue } from '../store/memory-key-value.ts';
-import { MemoryLogStore } from '../views/memory-log-store.ts';
+import type { MemoryKeyValue } from '../store/memory-key-value.fixture.ts';
+import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 import { recoverLogs } from './recover.ts';
 
-const checks = { hash: fastTreeHash, verifier: nodeHeadVerifier };
+const checks = { hash: nodeTreeHash, verifier: nodeHeadVerifier };
 const alice = new OriginLog('alice');
 const bob = new OriginLog('bob');
 const segments = [alice, bob, alice, bob, alice].map((origin) =>
@@ -21,7 +21,7 @@ const segments = [alice, bob, alice, bob, alice].map((origin) =>
 describe('log recovery at startup', () => {
   let sound: MemoryKeyValue;
   beforeEach(async () => {
-    const store = await MemoryLogStore.open(fastTreeHash);
+    const store = await MemoryLogStore.open(nodeTreeHash);
     await store.log.commit(segments);
     sound = store.disk;
   });

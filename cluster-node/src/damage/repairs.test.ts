@@ -4,11 +4,11 @@ import type { Fork } from '@grapevine/shared/contracts/node-api.ts';
 import { type RepairReport, type RepairRequestInput, repairRequestSchema } from '@grapevine/shared/contracts/repair.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/origin-log.ts';
-import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
 import type { Table } from '../store/key-value.ts';
 import { everything, seqKey } from '../store/keys.ts';
 import type { CheckedSegment } from '../store/log-store.ts';
-import { MemoryLogStore } from '../views/memory-log-store.ts';
+import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 import type { CopySource } from './repairer.ts';
 import type { Repairs } from './repairs.ts';
 import { createRepairs, segmentsOf } from './scrubber.fixture.ts';
@@ -171,7 +171,7 @@ function originsOf({ origins }: RepairReport, log: OriginLog) {
 }
 
 async function storeWith(all: readonly CheckedSegment[]): Promise<MemoryLogStore> {
-  const store = await MemoryLogStore.open(fastTreeHash);
+  const store = await MemoryLogStore.open(nodeTreeHash);
   for (const segment of all) await store.log.commit([segment]);
   return store;
 }

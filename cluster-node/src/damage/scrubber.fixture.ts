@@ -1,7 +1,7 @@
 import { systemClock } from '@grapevine/shared/clock.ts';
 import { createLogger } from '@grapevine/shared/logging.ts';
 import { nodeHeadVerifier } from '../crypto/ed25519.ts';
-import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
 import type { LogStore } from '../store/log-store.ts';
 import { type CopySource, Repairer } from './repairer.ts';
 import { Repairs, type RepairsParts } from './repairs.ts';
@@ -30,7 +30,7 @@ function notAdopted(): never {
 }
 
 function scrubbing(store: LogStore, source: CopySource) {
-  const checks = { hash: fastTreeHash, verifier: nodeHeadVerifier };
+  const checks = { hash: nodeTreeHash, verifier: nodeHeadVerifier };
   const logger = createLogger({ name: 'test', level: 'silent' });
   const repairer = new Repairer({ store, checks, source, clock: systemClock, logger });
   return { store, checks, repairer, clock: systemClock, logger };

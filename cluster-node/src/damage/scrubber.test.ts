@@ -1,21 +1,21 @@
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, describe, it } from 'node:test';
-import type { KeyValue, Table } from '@grapevine/cluster-node/store/key-value.ts';
 import { rootAt } from '@grapevine/shared/merkle/tree-reader.ts';
 import { SeededRandom } from '@grapevine/shared/random.ts';
 import { OriginLog, startHlc, type TestMessage } from '@grapevine/test/fixtures/origin-log.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { nodeHeadVerifier } from '../crypto/ed25519.ts';
-import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
 import { Problems } from '../fsck/problems.ts';
 import { checkData } from '../fsck.ts';
 import { readAgeCursor, writeAgeCursor } from '../retention/progress.ts';
 import { DataDamage } from '../store/damage.ts';
+import type { KeyValue, Table } from '../store/key-value.ts';
 import { everything, seqKey } from '../store/keys.ts';
 import type { CheckedSegment } from '../store/log-store.ts';
 import { listQuarantined } from '../store/quarantine.ts';
 import { eraseEntries } from '../views/erasure.ts';
-import { MemoryLogStore } from '../views/memory-log-store.ts';
+import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 import { createScrubber, segmentsOf } from './scrubber.fixture.ts';
 import type { Scrubber } from './scrubber.ts';
 
@@ -35,7 +35,7 @@ function messages(count: number): TestMessage[] {
 }
 
 async function storeWith(all: readonly CheckedSegment[]): Promise<MemoryLogStore> {
-  const store = await MemoryLogStore.open(fastTreeHash);
+  const store = await MemoryLogStore.open(nodeTreeHash);
   for (const segment of all) await store.log.commit([segment]);
   return store;
 }
@@ -47,7 +47,7 @@ function flipped(value: Uint8Array, bit: number): Uint8Array {
 
 function fsck(store: MemoryLogStore): string[] {
   const problems = new Problems();
-  checkData(store.disk, { hash: fastTreeHash, verifier: nodeHeadVerifier }, problems);
+  checkData(store.disk, { hash: nodeTreeHash, verifier: nodeHeadVerifier }, problems);
   return problems.list();
 }
 
@@ -270,7 +270,7 @@ describe('a repair from a peer that has already erased some bodies', () => {
     const first = lost.segment([...topics.map((topic) => ({ topic })), { topic: 'news', idempotencyKey: 'k' }]);
     for (const { log } of [store, peer]) await log.commit([first]);
     await peer.log.maintain((batch, indexes) => {
-      eraseEntries(batch, indexes, fastTreeHash, first.segment, [1, 2]);
+      eraseEntries(batch, indexes, nodeTreeHash, first.segment, [1, 2]);
     });
     await store.disk.write([{ table: 'segments', key: seqKey(lost.id, 0), value: undefined }]);
     const scrubber = createScrubber(store.log, segmentsOf(peer.log));
@@ -291,7 +291,7 @@ describe('a repair from a peer that has not erased the bodies yet', () => {
     const first = returned.segment([{ topic: 'news' }, { topic: 'more' }, { topic: 'news', idempotencyKey: 'k' }]);
     for (const { log } of [store, peer]) await log.commit([first]);
     await store.log.maintain((batch, indexes) => {
-      eraseEntries(batch, indexes, fastTreeHash, first.segment, [1, 2]);
+      eraseEntries(batch, indexes, nodeTreeHash, first.segment, [1, 2]);
       writeAgeCursor(batch, 60, returned.id, 3);
     });
     await store.disk.write([{ table: 'segments', key: seqKey(returned.id, 0), value: undefined }]);
@@ -315,7 +315,7 @@ describe('a log with a quarantined stretch', () => {
     await store.disk.write([{ table: 'segments', key: seqKey(writer.id, 0), value: undefined }]);
     const next = writer.segment(messages(4));
     await store.log.commit([next]);
-    const root = rootAt(store.log.tree(writer.id), fastTreeHash, 7);
+    const root = rootAt(store.log.tree(writer.id), nodeTreeHash, 7);
     assert.deepEqual(root.toHex(), writer.root().toHex());
     assert.equal(store.log.views.entry(writer.id, 4)?.entry.seq, 4);
   });

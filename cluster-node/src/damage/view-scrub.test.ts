@@ -5,13 +5,13 @@ import { createLogger } from '@grapevine/shared/logging.ts';
 import { SeededRandom } from '@grapevine/shared/random.ts';
 import { OriginLog, startHlc, type TestMessage } from '@grapevine/test/fixtures/origin-log.ts';
 import { nodeHeadVerifier } from '../crypto/ed25519.ts';
-import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
 import { Problems } from '../fsck/problems.ts';
 import { checkData } from '../fsck.ts';
 import type { KeyValue, Table } from '../store/key-value.ts';
 import { everything, metaKey, postingKey, seqKey, topicKey } from '../store/keys.ts';
 import type { CheckedSegment } from '../store/log-store.ts';
-import { MemoryLogStore } from '../views/memory-log-store.ts';
+import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 import { allRecords, decodeRecord } from '../views/state-records.ts';
 import { Repairer } from './repairer.ts';
 import { createScrubber } from './scrubber.fixture.ts';
@@ -45,7 +45,7 @@ function contents(store: MemoryLogStore): unknown {
 
 function fsck(store: MemoryLogStore): string[] {
   const problems = new Problems();
-  checkData(store.disk, { hash: fastTreeHash, verifier: nodeHeadVerifier }, problems);
+  checkData(store.disk, { hash: nodeTreeHash, verifier: nodeHeadVerifier }, problems);
   return problems.list();
 }
 
@@ -54,7 +54,7 @@ describe('the scrub of views', () => {
   let scrubber: Scrubber | undefined;
 
   beforeEach(async () => {
-    store = await MemoryLogStore.open(fastTreeHash);
+    store = await MemoryLogStore.open(nodeTreeHash);
     for (const segment of segments) await store.log.commit([segment]);
     // Flush the indexes to disk, where damage happens.
     await store.log.maintain((batch, indexes) => indexes.flush(batch));
@@ -98,7 +98,7 @@ describe('the scrub of views', () => {
   it('does not mistake messages that arrive during a count for damage', async () => {
     const late = new OriginLog('carol', startHlc - 5_000n);
     const logger = createLogger({ name: 'test', level: 'silent' });
-    const checks = { hash: fastTreeHash, verifier: nodeHeadVerifier };
+    const checks = { hash: nodeTreeHash, verifier: nodeHeadVerifier };
     const repairer = new Repairer({
       store: store.log,
       checks,

@@ -1,6 +1,6 @@
 import { statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { databaseFolder } from '../node-store.ts';
+import { databaseFolder } from '../open-node-store.ts';
 import { unusable } from '../store/disk-trouble.ts';
 import { readIfPresent } from '../store/durable-file.ts';
 import { dataFile } from '../store/lmdb-key-value.ts';

@@ -10,7 +10,7 @@ import { createLogger } from '@grapevine/shared/logging.ts';
 import { OriginLog, startHlc, type TestMessage } from '@grapevine/test/fixtures/origin-log.ts';
 import { localBodies } from '../archive/bodies.ts';
 import { nodeHeadVerifier } from '../crypto/ed25519.ts';
-import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
 import type { CopySource } from '../damage/repairer.ts';
 import { segmentsOf } from '../damage/scrubber.fixture.ts';
 import { Problems } from '../fsck/problems.ts';
@@ -19,7 +19,7 @@ import { readAgeCursor, writeAgeCursor } from '../retention/progress.ts';
 import type { Table } from '../store/key-value.ts';
 import { everything, seqKey } from '../store/keys.ts';
 import type { CheckedSegment, Maintenance } from '../store/log-store.ts';
-import { MemoryLogStore } from '../views/memory-log-store.ts';
+import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 import { FrameDecoder } from '../wire/segment-frames.ts';
 import { type AdoptParts, AdoptRun } from './adopt-run.ts';
 import { createForkWatch, historyOf } from './fork-watch.fixture.ts';
@@ -36,7 +36,7 @@ const peer: Member = {
   messages: 0,
   versions: { lowest: 1, highest: 1 },
 };
-const checks = { hash: fastTreeHash, verifier: nodeHeadVerifier };
+const checks = { hash: nodeTreeHash, verifier: nodeHeadVerifier };
 const logTables: readonly Table[] = ['segments', 'tiles', 'heads', 'topics', 'postings', 'hidden'];
 /** So large that cutting the log takes several steps. */
 const large = 'x'.repeat(100_000);
@@ -60,7 +60,7 @@ const others = branch([{ body: 'three' }], [{ body: 'four', idempotencyKey: 'new
 const bob = new OriginLog('bob', startHlc + 10_000n).segment([{ idempotencyKey: 'k' }, {}]);
 
 async function storeWith(segments: readonly CheckedSegment[]): Promise<MemoryLogStore> {
-  const store = await MemoryLogStore.open(fastTreeHash);
+  const store = await MemoryLogStore.open(nodeTreeHash);
   for (const segment of segments) await store.log.commit([segment]);
   return store;
 }

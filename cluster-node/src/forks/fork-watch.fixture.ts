@@ -1,13 +1,13 @@
 import { systemClock } from '@grapevine/shared/clock.ts';
 import type { Fork, Member } from '@grapevine/shared/contracts/node-api.ts';
-import { nodeRoot } from '@grapevine/shared/log/node-root.ts';
+import { nodeRoot } from '@grapevine/shared/log/node-root.fixture.ts';
 import { createLogger } from '@grapevine/shared/logging.ts';
 import { peaks } from '@grapevine/shared/merkle/geometry.ts';
 import { consistencyProof } from '@grapevine/shared/merkle/tree-reader.ts';
 import { SeededRandom } from '@grapevine/shared/random.ts';
 import { nodeHeadVerifier } from '../crypto/ed25519.ts';
-import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
-import type { NodeService } from '../node-service.ts';
+import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
+import type { NodeFacade } from '../node-facade.ts';
 import type { DataDamage } from '../store/damage.ts';
 import type { LogStore } from '../store/log-store.ts';
 import { ForkWatch, type PeerHistory } from './fork-watch.ts';
@@ -32,7 +32,7 @@ export function createForkWatch(
   { members, onFork = () => undefined, onDamage = () => undefined }: WatchedNode,
   historyOf: (peer: Member) => PeerHistory,
 ): ForkWatch {
-  const head: NodeService['head'] = (origin) => store.heads().find((one) => one.origin === origin);
+  const head: NodeFacade['head'] = (origin) => store.heads().find((one) => one.origin === origin);
   const root = { node: 'node-1', origin: '0'.repeat(32), messages: 0, origins: 0, token: '' };
   const node = {
     name: 'node-1',
@@ -45,7 +45,7 @@ export function createForkWatch(
   return new ForkWatch({
     node,
     store,
-    checks: { hash: fastTreeHash, verifier: nodeHeadVerifier },
+    checks: { hash: nodeTreeHash, verifier: nodeHeadVerifier },
     historyOf,
     intervalMs: 100,
     random: new SeededRandom(1),
@@ -68,12 +68,12 @@ export function historyOf(store: LogStore): PeerHistory {
           const nodes = Array.from({ length: 2 ** depth }, (_, i) => tree.node(level - depth, index * 2 ** depth + i));
           return new Uint8Array(Buffer.concat(nodes));
         },
-        consistency: async (from, to) => consistencyProof(tree, fastTreeHash, from, to),
+        consistency: async (from, to) => consistencyProof(tree, nodeTreeHash, from, to),
       };
     },
   };
 }
 
 function rootOf(store: LogStore): string {
-  return nodeRoot(fastTreeHash, store.heads()).toHex();
+  return nodeRoot(nodeTreeHash, store.heads()).toHex();
 }

@@ -6,11 +6,11 @@ import { verifyConsistency } from '@grapevine/shared/merkle/verify.ts';
 import { OriginLog, type TestMessage } from '@grapevine/test/fixtures/origin-log.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { nodeHeadVerifier } from '../crypto/ed25519.ts';
-import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
 import { DataDamage } from '../store/damage.ts';
 import { everything } from '../store/keys.ts';
 import type { CheckedSegment } from '../store/log-store.ts';
-import { MemoryLogStore } from '../views/memory-log-store.ts';
+import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 import { createForkWatch, historyOf } from './fork-watch.fixture.ts';
 import type { ForkWatch, PeerHistory } from './fork-watch.ts';
 import { headFromJson } from './signed-head.ts';
@@ -30,7 +30,7 @@ function messages(count: number, body?: string): TestMessage[] {
 }
 
 async function storeWith(segments: readonly CheckedSegment[]): Promise<MemoryLogStore> {
-  const store = await MemoryLogStore.open(fastTreeHash);
+  const store = await MemoryLogStore.open(nodeTreeHash);
   for (const segment of segments) await store.log.commit([segment]);
   return store;
 }
@@ -115,7 +115,7 @@ describe('the fork watch', () => {
         const hashes = path.map((hash) => Uint8Array.fromHex(hash));
         const [from, to]: number[] = [fork.size, head.size];
         assert.ok(
-          verifyConsistency({ hash: fastTreeHash, from: from ?? 0, to: to ?? 0, path: hashes, fromRoot, toRoot }),
+          verifyConsistency({ hash: nodeTreeHash, from: from ?? 0, to: to ?? 0, path: hashes, fromRoot, toRoot }),
         );
       }
       assert.notEqual(fork.own.root, fork.other.root);

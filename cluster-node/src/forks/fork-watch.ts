@@ -7,7 +7,7 @@ import { LRUCache } from 'lru-cache';
 import type { Logger } from 'pino';
 import { ProvenTree } from '../damage/proven-tree.ts';
 import type { LogChecks } from '../damage/read-segment.ts';
-import type { NodeService } from '../node-service.ts';
+import type { NodeFacade } from '../node-facade.ts';
 import { DataDamage } from '../store/damage.ts';
 import type { LogStore } from '../store/log-store.ts';
 import type { FoundFork, PeerTree } from './find-fork.ts';
@@ -24,7 +24,7 @@ export interface PeerHistory {
 }
 
 export interface ForkWatchParts {
-  readonly node: Pick<NodeService, 'name' | 'head' | 'members' | 'root' | 'log' | 'suspect'>;
+  readonly node: Pick<NodeFacade, 'name' | 'head' | 'members' | 'root' | 'log' | 'suspect'>;
   readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
   readonly checks: LogChecks;
   readonly historyOf: (peer: Member) => PeerHistory;

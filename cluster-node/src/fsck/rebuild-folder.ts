@@ -2,10 +2,10 @@ import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { systemClock } from '@grapevine/shared/clock.ts';
 import { nodeHeadVerifier } from '../crypto/ed25519.ts';
-import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
 import { databaseIdentity, readOriginDatabase, recordOriginDatabase } from '../data-folder/database-identity.ts';
 import { lockFolder } from '../data-folder/folder-lock.ts';
-import { databaseFolder } from '../node-store.ts';
+import { databaseFolder } from '../open-node-store.ts';
 import { renameDurably } from '../store/durable-file.ts';
 import { readJournaled } from '../store/journaled-key-value.ts';
 import { dataFile, LmdbKeyValue, requireDatabase } from '../store/lmdb-key-value.ts';
@@ -46,7 +46,7 @@ async function fill(folder: string, dataDir: string, onProgress: RebuildOptions[
     try {
       const data = readJournaled(source, dataDir);
       checkSchema(data);
-      const checks = { hash: fastTreeHash, verifier: nodeHeadVerifier };
+      const checks = { hash: nodeTreeHash, verifier: nodeHeadVerifier };
       await rebuild(data, target, { checks, nowMs: systemClock.wallMs(), onProgress });
     } finally {
       await target.close();

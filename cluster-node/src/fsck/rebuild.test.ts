@@ -9,25 +9,25 @@ import { fileURLToPath } from 'node:url';
 import { SeededRandom } from '@grapevine/shared/random.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/origin-log.ts';
 import { nodeHeadVerifier } from '../crypto/ed25519.ts';
-import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
 import { repairSegment } from '../damage/repair-segment.ts';
 import { checkData, fsck } from '../fsck.ts';
-import { databaseFolder, openNodeStore } from '../node-store.ts';
+import { databaseFolder, openNodeStore } from '../open-node-store.ts';
 import { DataDamage } from '../store/damage.ts';
 import { positionChange, readPosition, withNewSalt } from '../store/journal-position.ts';
 import type { Change, KeyValueReader, Table } from '../store/key-value.ts';
 import { everything, seqKey } from '../store/keys.ts';
 import { dataFile, LmdbKeyValue } from '../store/lmdb-key-value.ts';
 import type { CheckedSegment } from '../store/log-store.ts';
-import { MemoryKeyValue } from '../store/memory-key-value.ts';
+import { MemoryKeyValue } from '../store/memory-key-value.fixture.ts';
 import { listQuarantined } from '../store/quarantine.ts';
-import { MemoryLogStore } from '../views/memory-log-store.ts';
+import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 import { allRecords } from '../views/state-records.ts';
 import { Problems } from './problems.ts';
 import { rebuild } from './rebuild.ts';
 import { rebuildFolder } from './rebuild-folder.ts';
 
-const checks = { hash: fastTreeHash, verifier: nodeHeadVerifier };
+const checks = { hash: nodeTreeHash, verifier: nodeHeadVerifier };
 
 /**
  * Has erased entries, idempotency keys that repeat in either order of arrival, and more messages than the indexes flush at
@@ -84,7 +84,7 @@ function problemsOf(data: KeyValueReader): string[] {
 describe('a rebuild of any store', () => {
   let sound: MemoryKeyValue;
   before(async () => {
-    const store = await MemoryLogStore.open(fastTreeHash);
+    const store = await MemoryLogStore.open(nodeTreeHash);
     for (const segment of sampleSegments()) await store.log.commit([segment]);
     sound = store.disk;
     await sound.write([
@@ -164,7 +164,7 @@ describe('a rebuild of any store', () => {
       );
       const again = await rebuilt(result);
       assert.deepEqual(contents(again), contents(result));
-      const store = await MemoryLogStore.open(fastTreeHash, again);
+      const store = await MemoryLogStore.open(nodeTreeHash, again);
       await store.log.maintain((batch, indexes) =>
         repairSegment(batch, indexes, checks, { origin, firstSeq: seq }, good, 8),
       );

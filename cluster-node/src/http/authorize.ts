@@ -4,7 +4,7 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { certificateProblem } from '@grapevine/shared/http/tls-server.ts';
 import type { Identity, IdentityVerifier } from '@grapevine/shared/identity/identity.ts';
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
-import type { NodeService } from '../node-service.ts';
+import type { NodeFacade } from '../node-facade.ts';
 import { type ReadableViews, readableViews } from '../views/readable-views.ts';
 
 /**
@@ -30,6 +30,6 @@ export function requireAllTopics(identity: Identity): void {
 }
 
 /** Returns the views as the caller may see them: without the topics that it may not read. */
-export function viewsFor(identity: Identity, { views }: Pick<NodeService, 'views'>): ReadableViews {
+export function viewsFor(identity: Identity, { views }: Pick<NodeFacade, 'views'>): ReadableViews {
   return readableViews(views, topicAccess(identity, 'messages:read'));
 }

@@ -6,12 +6,12 @@ import type { HeadVerifier } from '@grapevine/shared/log/head.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import { findForkAt } from '../forks/find-fork-at.ts';
 import { headFromJson } from '../forks/signed-head.ts';
-import type { NodeService } from '../node-service.ts';
+import type { NodeFacade } from '../node-facade.ts';
 import { type PeerAccess, PeerClient } from './peer-client.ts';
 import { requireLog } from './require-log.ts';
 
 export interface CompareOptions {
-  readonly service: NodeService;
+  readonly service: NodeFacade;
   readonly treeHash: TreeHash;
   readonly headVerifier: HeadVerifier;
   /** How this node calls the peer. */

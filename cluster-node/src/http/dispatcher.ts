@@ -7,7 +7,7 @@ import { readJson } from '@grapevine/shared/http/read-json.ts';
 import { type Identity, type IdentityVerifier, requireScope } from '@grapevine/shared/identity/identity.ts';
 import type { Request, RequestHandler, Router } from 'express';
 import { z } from 'zod';
-import type { NodeService } from '../node-service.ts';
+import type { NodeFacade } from '../node-facade.ts';
 import { verifyCaller } from './authorize.ts';
 import { BodyBudget } from './body-budget.ts';
 import { awaitConsistency, type Consistency } from './consistency.ts';
@@ -36,7 +36,7 @@ export type Handlers<Names extends OperationName> = { readonly [Name in Names]: 
 type AnyHandler = (request: object, exchange: Exchange) => unknown;
 
 export interface DispatcherOptions {
-  readonly service: NodeService;
+  readonly service: NodeFacade;
   /** Verifies identities of callers, for the audience `node`. */
   readonly verifier: IdentityVerifier;
   /** Largest message body in bytes. */

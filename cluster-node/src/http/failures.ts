@@ -1,7 +1,7 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { errorOf } from '@grapevine/shared/http/problem-handler.ts';
 import type { Logger } from 'pino';
-import type { NodeService } from '../node-service.ts';
+import type { NodeFacade } from '../node-facade.ts';
 import { DataDamage } from '../store/damage.ts';
 
 /** The request that failed, for the log. */
@@ -13,10 +13,10 @@ export interface FailedRequest {
 
 /** Converts what a request has thrown into the error for its caller. Reports damaged data, and logs unexpected errors. */
 export class Failures {
-  readonly #service: Pick<NodeService, 'suspect'>;
+  readonly #service: Pick<NodeFacade, 'suspect'>;
   readonly #logger: Logger;
 
-  constructor(service: Pick<NodeService, 'suspect'>, logger: Logger) {
+  constructor(service: Pick<NodeFacade, 'suspect'>, logger: Logger) {
     this.#service = service;
     this.#logger = logger;
   }

@@ -4,14 +4,14 @@ import { serveMetrics } from '@grapevine/shared/metrics.ts';
 import { release } from '@grapevine/shared/release.ts';
 import type { Router } from 'express';
 import type { Registry } from 'prom-client';
-import type { NodeService } from '../node-service.ts';
+import type { NodeFacade } from '../node-facade.ts';
 import type { QueueService } from '../queue-driver/queue-service.ts';
 import { resource, sendJson } from './routing.ts';
 
 const startingVoter = 'This voter is reading the records of the work queues, or asking the other voters.';
 
 /** Adds the routes for supervisors and monitoring, which need no identity: liveness, readiness and metrics. */
-export function routeHealth(router: Router, service: NodeService, metrics: Registry, queues?: QueueService): void {
+export function routeHealth(router: Router, service: NodeFacade, metrics: Registry, queues?: QueueService): void {
   resource(router, '/healthz', { GET: serveHealth });
   resource(router, '/readyz', {
     GET(_request, response) {

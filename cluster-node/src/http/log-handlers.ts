@@ -1,11 +1,11 @@
 import { emptyRoot, type TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
-import type { NodeService } from '../node-service.ts';
+import type { NodeFacade } from '../node-facade.ts';
 import type { Handlers } from './dispatcher.ts';
 import { requireLog } from './require-log.ts';
 
 /** Describes this node's logs: heads, roots at any size, and proofs that a smaller log is a prefix of a larger one. */
 export function logHandlers(
-  service: NodeService,
+  service: NodeFacade,
   treeHash: TreeHash,
 ): Handlers<'heads' | 'root' | 'originRoot' | 'proveConsistency' | 'subtree'> {
   return {

@@ -3,7 +3,7 @@ import { requireTopicName } from '@grapevine/shared/contracts/topic-name.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { type TopicAccess, topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
-import type { NodeService } from '../node-service.ts';
+import type { NodeFacade } from '../node-facade.ts';
 import { messageJson } from '../views/message-json.ts';
 import type { ReadableViews } from '../views/readable-views.ts';
 import type { StoredEntry } from '../views/stored-entry.ts';
@@ -17,7 +17,7 @@ import { messageProof, type ProvablePlace } from './message-proof.ts';
 const maxTopics = 100;
 
 export function messageHandlers(
-  service: NodeService,
+  service: NodeFacade,
   treeHash: TreeHash,
 ): Handlers<'readMessages' | 'readMessage' | 'proveMessage' | 'sync' | 'erase'> {
   return {
@@ -97,7 +97,7 @@ function topicsIn(names: readonly string[] = []): ReadonlySet<string> {
 }
 
 /** If retention has erased a message, its topic is unknown, so only callers with access to all topics can erase it. */
-function isErasable({ views }: NodeService, access: TopicAccess, id: string): boolean {
+function isErasable({ views }: NodeFacade, access: TopicAccess, id: string): boolean {
   const topic = views.topicOfMessage(id);
   return topic === undefined ? access.isUnlimited && views.locate(id) !== undefined : access.allows(topic);
 }

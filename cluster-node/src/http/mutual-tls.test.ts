@@ -21,7 +21,7 @@ let foreign: CertificateAuthority;
 let node: TestNode;
 
 async function tlsOf(files: TlsFiles): Promise<MutualTls> {
-  const tls = await MutualTls.open({ files, log: recordingLog().log });
+  const tls = await MutualTls.open({ files, logger: recordingLog().log });
   resources.defer(() => tls.stop());
   return tls;
 }

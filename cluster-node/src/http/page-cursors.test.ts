@@ -4,9 +4,9 @@ import { messageCursor, readingPlace } from '@grapevine/shared/contracts/cursor.
 import { hlcToHex } from '@grapevine/shared/log/hlc.ts';
 import { SeededRandom } from '@grapevine/shared/random.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/origin-log.ts';
-import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
 import type { CheckedSegment } from '../store/log-store.ts';
-import { MemoryLogStore } from '../views/memory-log-store.ts';
+import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 import type { StoredEntry } from '../views/stored-entry.ts';
 import { boundsOf, cursorsOf } from './page-cursors.ts';
 
@@ -36,7 +36,7 @@ class World {
   }
 
   static async create(seed: number): Promise<World> {
-    return new World(seed, await Promise.all([1, 2, 3].map(() => MemoryLogStore.open(fastTreeHash))));
+    return new World(seed, await Promise.all([1, 2, 3].map(() => MemoryLogStore.open(nodeTreeHash))));
   }
 
   /** The messages of the topic, with this key if there is one. */
@@ -156,7 +156,7 @@ test('a reader gets every message once and each log in order, regardless of the 
 });
 
 test('a page ends early if late messages are among very many that have been read', async () => {
-  const { log } = await MemoryLogStore.open(fastTreeHash);
+  const { log } = await MemoryLogStore.open(nodeTreeHash);
   const [busy, late] = [new OriginLog('busy'), new OriginLog('late')];
   const many = Array.from({ length: 250 }, () => ({ topic, body: '' }));
   for (let i = 0; i < 45; i++) await log.commit([busy.segment(many, startHlc + BigInt(1_000 * i))]);
@@ -175,7 +175,7 @@ test('a page ends early if late messages are among very many that have been read
 });
 
 test('the cursor of a reader stays the same until there is something new', async () => {
-  const { log } = await MemoryLogStore.open(fastTreeHash);
+  const { log } = await MemoryLogStore.open(nodeTreeHash);
   const [one, other] = [new OriginLog('one'), new OriginLog('other')];
   await log.commit([one.segment([{ topic }], startHlc), other.segment([{ topic }], startHlc + 1n)]);
   const endAfter = (cursor: string | undefined): string | undefined => {

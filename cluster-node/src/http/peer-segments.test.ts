@@ -11,10 +11,10 @@ import { SeededRandom } from '@grapevine/shared/random.ts';
 import { MemoryNode } from '@grapevine/test/fixtures/memory-node.ts';
 import { peerAccess } from '@grapevine/test/fixtures/node-http.ts';
 import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
-import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
 import { createRepairs } from '../damage/scrubber.fixture.ts';
 import { seqKey } from '../store/keys.ts';
-import { MemoryLogStore } from '../views/memory-log-store.ts';
+import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 import { encodeSegment } from '../wire/segment.ts';
 import { encodeFrames } from '../wire/segment-frames.ts';
 import { peerSegments } from './peer-segments.ts';
@@ -45,7 +45,7 @@ const forgeries: Record<string, () => Uint8Array> = {
 
 /** Makes a node that lost the first segment repair itself from a peer that responds with `bytes`. */
 async function repairFrom(t: TestContext, bytes: Uint8Array) {
-  const store = await MemoryLogStore.open(fastTreeHash);
+  const store = await MemoryLogStore.open(nodeTreeHash);
   const writer = new OriginLog('alice');
   await store.log.commit([writer.segment([{}, {}])]);
   await store.log.commit([writer.segment([{}])]);

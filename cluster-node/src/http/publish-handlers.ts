@@ -6,14 +6,14 @@ import { type Identity, requireScope } from '@grapevine/shared/identity/identity
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import { isInternalTopic } from '@grapevine/shared/log/internal-topics.ts';
 import { traced } from '@grapevine/shared/tracing/current-span.ts';
-import type { NodeService } from '../node-service.ts';
+import type { NodeFacade } from '../node-facade.ts';
 import { decodeBody, type Handlers } from './dispatcher.ts';
 import { type BatchRoute, type RequestBatchOptions, respondToEach } from './request-batch.ts';
 
 const { path, scope } = operations.publish;
 
 export function publishHandlers(
-  service: NodeService,
+  service: NodeFacade,
   batches: RequestBatchOptions,
 ): Handlers<'publish' | 'publishBatch'> {
   /** Each publish of a batch has its own outcome, but they reach the writer together, and share its segments. */
@@ -36,7 +36,7 @@ export function publishHandlers(
 }
 
 async function publish(
-  service: NodeService,
+  service: NodeFacade,
   identity: Identity,
   request: PublishRequest,
 ): Promise<{ readonly status: 201 | 202; readonly body: PublishResponse }> {

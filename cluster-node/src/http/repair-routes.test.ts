@@ -4,16 +4,16 @@ import { repairReportSchema } from '@grapevine/shared/contracts/repair.ts';
 import { problemSchema } from '@grapevine/shared/errors/problem.ts';
 import { codeOf, TestNode, vouched } from '@grapevine/test/fixtures/node-http.ts';
 import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
-import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
 import { createRepairs, segmentsOf } from '../damage/scrubber.fixture.ts';
 import { seqKey } from '../store/keys.ts';
-import { MemoryLogStore } from '../views/memory-log-store.ts';
+import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 
 test('repairs what a store has lost, and reports it', async () => {
   await using node = await TestNode.start();
   const alice = new OriginLog('alice');
   const segment = alice.segment([{}, {}]);
-  const [store, peer] = [await MemoryLogStore.open(fastTreeHash), await MemoryLogStore.open(fastTreeHash)];
+  const [store, peer] = [await MemoryLogStore.open(nodeTreeHash), await MemoryLogStore.open(nodeTreeHash)];
   for (const { log } of [store, peer]) await log.commit([segment]);
   await store.disk.write([{ table: 'segments', key: seqKey(alice.id, 0), value: undefined }]);
   node.service.repairs = createRepairs(store.log, segmentsOf(peer.log));

@@ -4,7 +4,7 @@ import { pipeline } from 'node:stream/promises';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import type { NodeService } from '../node-service.ts';
+import type { NodeFacade } from '../node-facade.ts';
 import { segmentHeadSize } from '../wire/segment.ts';
 import { encodeFrames } from '../wire/segment-frames.ts';
 
@@ -33,11 +33,11 @@ export interface SegmentSelection {
  * read. It continues when the requester has read that chunk.
  */
 export class SegmentStreams {
-  readonly #service: Pick<NodeService, 'bodies' | 'log' | 'views'>;
+  readonly #service: Pick<NodeFacade, 'bodies' | 'log' | 'views'>;
   readonly #stallMs: number;
   readonly #open = new Set<ServerResponse>();
 
-  constructor(service: Pick<NodeService, 'bodies' | 'log' | 'views'>, stall = stallMs) {
+  constructor(service: Pick<NodeFacade, 'bodies' | 'log' | 'views'>, stall = stallMs) {
     this.#service = service;
     this.#stallMs = stall;
   }

@@ -4,7 +4,7 @@ import { ManualClock, systemClock } from '@grapevine/shared/clock.ts';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import { problemContentType, problemSchema } from '@grapevine/shared/errors/problem.ts';
 import { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
-import { fixedKey } from '@grapevine/shared/identity/identity-keys.ts';
+import { fixedKey } from '@grapevine/shared/identity/identity-keys.fixture.ts';
 import { release } from '@grapevine/shared/release.ts';
 import { FakeNode } from '@grapevine/test/fixtures/fake-node.ts';
 import { clusterKeys, codeOf, TestNode, vouched } from '@grapevine/test/fixtures/node-http.ts';

@@ -7,12 +7,12 @@ import { messageSchema } from '@grapevine/shared/contracts/message.ts';
 import { listen } from '@grapevine/shared/http/listen.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/origin-log.ts';
 import { localBodies } from '../archive/bodies.ts';
-import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
-import { MemoryLogStore } from '../views/memory-log-store.ts';
+import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
+import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 import { StreamHub } from './stream-hub.ts';
 
 test('does not send a message that has lost its idempotency key in the meantime', async (t) => {
-  const { log } = await MemoryLogStore.open(fastTreeHash);
+  const { log } = await MemoryLogStore.open(nodeTreeHash);
   let wake = (): void => {};
   const onCommit = (listener: () => void) => {
     wake = listener;

@@ -6,13 +6,13 @@ import { erasedMessageSchema } from '@grapevine/shared/contracts/node-api.ts';
 import { listen } from '@grapevine/shared/http/listen.ts';
 import { TopicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
-import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
-import { MemoryLogStore } from '../views/memory-log-store.ts';
+import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
+import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 import { erasureRecord } from '../views/requested-erasures.ts';
 import { StreamHub } from './stream-hub.ts';
 
 test('a stream of erasures has only those in topics that the caller may read', async (t) => {
-  const { log } = await MemoryLogStore.open(fastTreeHash);
+  const { log } = await MemoryLogStore.open(nodeTreeHash);
   const hub = new StreamHub({ views: log.views, onCommit: () => () => {}, suspect: () => {} });
   const server = createServer((incoming, response) => {
     const access = new TopicAccess(['shared', `${incoming.url?.slice(1)}/*`]);

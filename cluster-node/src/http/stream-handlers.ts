@@ -1,7 +1,7 @@
 import { decodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
 import { requireTopicName } from '@grapevine/shared/contracts/topic-name.ts';
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
-import type { NodeService } from '../node-service.ts';
+import type { NodeFacade } from '../node-facade.ts';
 import { requireAllTopics } from './authorize.ts';
 import type { ChangeHub } from './change-hub.ts';
 import { awaitPlace, resumeVector } from './consistency.ts';
@@ -17,7 +17,7 @@ export interface Streams {
 }
 
 /** Event streams never end by themselves, so these handlers end the response to HEAD. */
-export function streamHandlers(service: NodeService, streams: Streams): Handlers<'stream' | 'changes' | 'segments'> {
+export function streamHandlers(service: NodeFacade, streams: Streams): Handlers<'stream' | 'changes' | 'segments'> {
   return {
     async stream({ topic, since, erasures, newestPerKey }, { identity, request, response }) {
       const name = topic === undefined ? undefined : requireTopicName(topic);

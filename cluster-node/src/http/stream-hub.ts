@@ -3,7 +3,7 @@ import { decodeToken, encodeToken, type Vector } from '@grapevine/shared/contrac
 import { streamKeepAliveMs } from '@grapevine/shared/contracts/node-api.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { erasuresTopic } from '@grapevine/shared/log/internal-topics.ts';
-import type { NodeService } from '../node-service.ts';
+import type { NodeFacade } from '../node-facade.ts';
 import { DataDamage } from '../store/damage.ts';
 import { type ReadableViews, readableViews } from '../views/readable-views.ts';
 import type { CompleteEntry, StoredEntry } from '../views/stored-entry.ts';
@@ -26,7 +26,7 @@ const minPageItems = 32;
  * between rounds: readers that catch up cannot delay publishes. Readers at the same position share one read.
  */
 export class StreamHub {
-  readonly #service: Pick<NodeService, 'bodies' | 'views' | 'onCommit' | 'suspect'>;
+  readonly #service: Pick<NodeFacade, 'bodies' | 'views' | 'onCommit' | 'suspect'>;
   readonly #streams = new Set<EventStream>();
   /** Streams whose next message is being fetched from the archive. */
   readonly #fetching = new Set<EventStream>();
@@ -34,7 +34,7 @@ export class StreamHub {
   readonly #heartbeat: NodeJS.Timeout;
   #roundScheduled = false;
 
-  constructor(service: Pick<NodeService, 'bodies' | 'views' | 'onCommit' | 'suspect'>) {
+  constructor(service: Pick<NodeFacade, 'bodies' | 'views' | 'onCommit' | 'suspect'>) {
     this.#service = service;
     this.#unsubscribe = service.onCommit(() => {
       for (const stream of this.#streams) stream.wake();

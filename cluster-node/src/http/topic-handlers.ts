@@ -5,7 +5,7 @@ import { watermarksHeader } from '@grapevine/shared/contracts/headers.ts';
 import type { Topic } from '@grapevine/shared/contracts/node-api.ts';
 import { requireTopicName } from '@grapevine/shared/contracts/topic-name.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import type { NodeService } from '../node-service.ts';
+import type { NodeFacade } from '../node-facade.ts';
 import type { MessageFilter } from '../views/message-filter.ts';
 import { messageJson } from '../views/message-json.ts';
 import { viewsFor } from './authorize.ts';
@@ -15,7 +15,7 @@ import { boundsOf, cursorsOf } from './page-cursors.ts';
 
 type PageQuery = Parameters<Handler<'readPage'>>[0];
 
-export function topicHandlers(service: NodeService): Handlers<'listTopics' | 'readTopic' | 'readPage' | 'readState'> {
+export function topicHandlers(service: NodeFacade): Handlers<'listTopics' | 'readTopic' | 'readPage' | 'readState'> {
   return {
     listTopics({ limit, after }, { identity, request, response }) {
       const start = after === undefined ? undefined : requireTopicName(after);
@@ -40,7 +40,7 @@ export function topicHandlers(service: NodeService): Handlers<'listTopics' | 're
 }
 
 /** A topic without messages returns an empty page, because readers may start before the first writer. */
-function pageHandler(service: NodeService, newestPerKey: boolean) {
+function pageHandler(service: NodeFacade, newestPerKey: boolean) {
   return async (query: PageQuery, { identity, request, response }: Exchange) => {
     const { topic: name, limit } = query;
     const watermarks = String(request.headers[watermarksHeader] ?? '');

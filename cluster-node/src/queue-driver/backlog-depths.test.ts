@@ -2,13 +2,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock } from '@grapevine/shared/clock.ts';
 import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
-import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
 import { GroupState } from '../queues/group-state.ts';
-import { MemoryLogStore } from '../views/memory-log-store.ts';
+import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 import { BacklogDepths } from './backlog-depths.ts';
 
 test('the count of a long backlog is reused for a while, but not once it is short or replayed', async () => {
-  const { log } = await MemoryLogStore.open(fastTreeHash);
+  const { log } = await MemoryLogStore.open(nodeTreeHash);
   const origin = new OriginLog('a');
   for (let i = 0; i < 100; i++) await log.commit([origin.segment(Array(200).fill({ topic: 'jobs' }))]);
   const clock = new ManualClock(0);

@@ -3,11 +3,11 @@ import { beforeEach, describe, it } from 'node:test';
 import { ManualClock } from '@grapevine/shared/clock.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/origin-log.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
-import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
 import { GroupState } from '../queues/group-state.ts';
 import { noReplay } from '../queues/records.ts';
 import type { WaitingReason } from '../queues/waiting-reason.ts';
-import { MemoryLogStore } from '../views/memory-log-store.ts';
+import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 import { BacklogFigures } from './backlog-figures.ts';
 
 const startMs = Number(startHlc >> 16n);
@@ -25,7 +25,7 @@ describe('the figures of the groups of a node', () => {
 
   beforeEach(async () => {
     warnings = [];
-    ({ log } = await MemoryLogStore.open(fastTreeHash));
+    ({ log } = await MemoryLogStore.open(nodeTreeHash));
     origin = new OriginLog('a');
     clock = new ManualClock(startMs);
     reasons = new Map();

@@ -1,6 +1,6 @@
 import { archiveFailure } from '../archive/archive-failure.ts';
 import type { Bodies } from '../archive/bodies.ts';
-import type { EntryDraft } from '../core/writer.ts';
+import type { EntryDraft } from '../core/entry-draft.ts';
 import type { DeadLetter } from '../queues/events.ts';
 import { type CompleteEntry, isComplete, type StoredEntry } from '../views/stored-entry.ts';
 import type { Views } from '../views/views.ts';

@@ -7,7 +7,7 @@ import {
   timeHeaders,
 } from '@grapevine/shared/contracts/queue-headers.ts';
 import { entryLimits } from '@grapevine/shared/log/entry.ts';
-import type { EntryDraft } from '../core/writer.ts';
+import type { EntryDraft } from '../core/entry-draft.ts';
 import type { DeadLetter } from '../queues/events.ts';
 import type { CompleteEntry } from '../views/stored-entry.ts';
 

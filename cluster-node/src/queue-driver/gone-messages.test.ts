@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hlcMs, packHlc } from '@grapevine/shared/log/hlc.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/origin-log.ts';
-import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
 import { endRecord } from '../views/ended-repetitions.ts';
-import { MemoryLogStore } from '../views/memory-log-store.ts';
+import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 import { erasureRecord } from '../views/requested-erasures.ts';
 import { isGone } from './gone-messages.ts';
 
@@ -14,7 +14,7 @@ const publishedMs = (seq) => hlcMs(startHlc) + seq * 100_000;
 
 /** A node with `job`, and later messages with its key. */
 async function storeWith(...later) {
-  const { log } = await MemoryLogStore.open(fastTreeHash);
+  const { log } = await MemoryLogStore.open(nodeTreeHash);
   const origin = new OriginLog('a');
   for (const [seq, message] of [job, ...later].entries()) {
     await log.commit([origin.segment([{ ...job, ...message }], packHlc(publishedMs(seq), 0))]);

@@ -1,17 +1,17 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
-import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
 import { Backlog } from '../queues/backlog.ts';
 import { GroupState } from '../queues/group-state.ts';
 import { noReplay } from '../queues/records.ts';
-import { MemoryLogStore } from '../views/memory-log-store.ts';
+import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 import { MessagePositions } from './message-positions.ts';
 import { RecentMessages } from './recent-messages.ts';
 
 /** A group with 12,000 usual messages, and an urgent one after them. */
 async function longBacklog() {
-  const { log } = await MemoryLogStore.open(fastTreeHash);
+  const { log } = await MemoryLogStore.open(nodeTreeHash);
   const origin = new OriginLog('a');
   const recent = new RecentMessages(() => false);
   const publish = async (drafts) => {

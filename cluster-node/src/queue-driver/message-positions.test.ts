@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/origin-log.ts';
-import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
 import type { Position } from '../queues/message.ts';
 import { seqKey } from '../store/keys.ts';
-import { MemoryLogStore } from '../views/memory-log-store.ts';
+import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 import { MessagePositions } from './message-positions.ts';
 import { RecentMessages } from './recent-messages.ts';
 
 const [a, b] = [new OriginLog('a'), new OriginLog('b', startHlc + 1_000n)];
-const store = await MemoryLogStore.open(fastTreeHash);
+const store = await MemoryLogStore.open(nodeTreeHash);
 const messages = new MessagePositions(
   store.log.flushed,
   (origin, firstSeq, seq) => store.log.views.readable(origin, firstSeq, seq)?.entry,
@@ -61,7 +61,7 @@ describe('the messages of a group', () => {
   });
 
   it('are found behind many settled ones without reading those', async () => {
-    const { log } = await MemoryLogStore.open(fastTreeHash);
+    const { log } = await MemoryLogStore.open(nodeTreeHash);
     const origins = [new OriginLog('c'), new OriginLog('d', startHlc + 5n)];
     for (let i = 0; i < 20; i++) {
       for (const origin of origins) await log.commit([origin.segment(Array.from({ length: 100 }, () => jobs))]);
@@ -86,7 +86,7 @@ describe('the messages of a group', () => {
   });
 
   it('include the dead letters of messages that were only for one group', async () => {
-    const { log } = await MemoryLogStore.open(fastTreeHash);
+    const { log } = await MemoryLogStore.open(nodeTreeHash);
     const only = { 'grapevine-group': 'jobs' };
     const letter = { topic: 'jobs.dead', headers: { ...only, 'grapevine-dead-group': 'jobs' } };
     await log.commit([new OriginLog('e').segment([{ topic: 'jobs', headers: only }, letter])]);
@@ -110,7 +110,7 @@ describe('the messages of a group', () => {
   });
 
   it('are marked and reported if their segment cannot be read', async () => {
-    const { log } = await MemoryLogStore.open(fastTreeHash);
+    const { log } = await MemoryLogStore.open(nodeTreeHash);
     const origin = new OriginLog('f');
     await log.commit([origin.segment([jobs]), origin.segment([jobs])]);
     await log.maintain((batch) => batch.delete('segments', seqKey(origin.id, 0)));
@@ -136,7 +136,7 @@ describe('the messages of a group', () => {
   });
 
   it('are the same from memory as from the disk', async () => {
-    const { log } = await MemoryLogStore.open(fastTreeHash);
+    const { log } = await MemoryLogStore.open(nodeTreeHash);
     const recent = new RecentMessages(() => false);
     let reads = 0;
     const reader = new MessagePositions(
@@ -189,7 +189,7 @@ describe('the messages of a group', () => {
   });
 
   it('are read from the disk once there are too many for memory', async () => {
-    const { log } = await MemoryLogStore.open(fastTreeHash);
+    const { log } = await MemoryLogStore.open(nodeTreeHash);
     const recent = new RecentMessages(() => false);
     const reader = new MessagePositions(log.flushed, (...at) => log.views.readable(...at)?.entry, recent);
     const topics = ['jobs'];

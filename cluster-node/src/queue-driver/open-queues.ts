@@ -1,12 +1,12 @@
 import type { NodeConfig } from '@grapevine/shared/config/schema.ts';
 import { systemRandom } from '@grapevine/shared/random.ts';
 import type { Logger } from 'pino';
-import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
+import type { ClusterNode } from '../cluster-node.ts';
+import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
 import { hasLostVotes, votesRecovered } from '../data-folder/voter-state.ts';
 import { type PeerAccess, PeerClient } from '../http/peer-client.ts';
 import { httpUrl } from '../membership-report.ts';
-import type { ClusterNode } from '../node.ts';
-import type { NodeStore } from '../node-store.ts';
+import type { NodeStore } from '../open-node-store.ts';
 import type { UnfinishedWork } from '../retention/unfinished-work.ts';
 import { BacklogFigures } from './backlog-figures.ts';
 import { CheckedWork } from './checked-work.ts';
@@ -83,7 +83,7 @@ export function openQueues({ settings, node, store, ...parts }: OpenQueuesParts)
   });
   const eraser = new RecordEraser({
     store: store.log,
-    hash: fastTreeHash,
+    hash: nodeTreeHash,
     isObsolete: (record) => driver.hasStarted && driver.queues.isObsolete(record),
     clock: suspensionClock,
     logger: parts.logger,

@@ -7,10 +7,10 @@ import { systemRandom } from '@grapevine/shared/random.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/origin-log.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { record } from '../core/member.fixture.ts';
-import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
 import { encodeRecord } from '../queues/record-bytes.ts';
 import { noReplay } from '../queues/records.ts';
-import { MemoryLogStore } from '../views/memory-log-store.ts';
+import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 import { QueueDriver } from './queue-driver.ts';
 import { RecentMessages } from './recent-messages.ts';
 
@@ -23,7 +23,7 @@ function settlement(group) {
 
 /** The driver of node-1, whose disk has 2,000 records. It has begun to read them. */
 async function startDriver(t, voters, others = {}) {
-  const { log } = await MemoryLogStore.open(fastTreeHash);
+  const { log } = await MemoryLogStore.open(nodeTreeHash);
   const origin = new OriginLog('a');
   for (let i = 0; i < 10; i++) await log.commit([origin.segment(Array(200).fill(settlement(`group-${i}`)))]);
   const flushed = () => new Map(log.heads().map((head) => [head.origin, head.size]));

@@ -7,8 +7,8 @@ import { erasuresTopic, queuesTopic } from '@grapevine/shared/log/internal-topic
 import type { Random } from '@grapevine/shared/random.ts';
 import type { Logger } from 'pino';
 import type { Bodies } from '../archive/bodies.ts';
+import type { EntryDraft } from '../core/entry-draft.ts';
 import type { Now } from '../core/ports.ts';
-import type { EntryDraft } from '../core/writer.ts';
 import type { QueueEffect, QueueEvent } from '../queues/events.ts';
 import type { MessageReader } from '../queues/message.ts';
 import { Queues } from '../queues/queues.ts';

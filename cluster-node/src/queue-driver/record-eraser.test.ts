@@ -4,14 +4,14 @@ import { ManualClock } from '@grapevine/shared/clock.ts';
 import { queuesTopic } from '@grapevine/shared/log/internal-topics.ts';
 import { createLogger } from '@grapevine/shared/logging.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/origin-log.ts';
-import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
 import { encodeRecord } from '../queues/record-bytes.ts';
-import { MemoryLogStore } from '../views/memory-log-store.ts';
+import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 import { keepMs, RecordEraser } from './record-eraser.ts';
 import { readQueueRecords } from './stored-records.ts';
 
 it('erases obsolete records after an hour, and nothing else', async () => {
-  const { log } = await MemoryLogStore.open(fastTreeHash);
+  const { log } = await MemoryLogStore.open(nodeTreeHash);
   const origin = new OriginLog('a');
   const startMs = Number(startHlc >> 16n);
   const recordsOf = (slot: number) =>
@@ -24,7 +24,7 @@ it('erases obsolete records after an hour, and nothing else', async () => {
   const clock = new ManualClock(startMs + keepMs - 1_000);
   const eraser = new RecordEraser({
     store: log,
-    hash: fastTreeHash,
+    hash: nodeTreeHash,
     isObsolete: ({ record }) => record.kind === 'claim' && record.claim.slot % 2 === 1,
     clock,
     logger: createLogger({ name: 'test', level: 'silent' }),

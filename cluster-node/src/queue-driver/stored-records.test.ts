@@ -2,14 +2,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { queuesTopic } from '@grapevine/shared/log/internal-topics.ts';
 import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
-import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
 import { encodeRecord } from '../queues/record-bytes.ts';
-import { MemoryLogStore } from '../views/memory-log-store.ts';
+import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 import { readQueueRecords } from './stored-records.ts';
 
 /** Two logs with 600 records each, and the same clock values. */
 async function twoLogs() {
-  const { log } = await MemoryLogStore.open(fastTreeHash);
+  const { log } = await MemoryLogStore.open(nodeTreeHash);
   for (const origin of [new OriginLog('a'), new OriginLog('b')]) {
     const [body] = encodeRecord({ kind: 'claim', claim: { slot: 1, epoch: 1, origin: origin.id, boot: 1 } });
     for (let i = 0; i < 4; i++) await log.commit([origin.segment(Array(150).fill({ topic: queuesTopic, body }))]);

@@ -7,14 +7,14 @@ import type { Logger } from 'pino';
 import { StaticRegistry } from './static-registry.ts';
 
 /** Opens the registry that the configuration selects. Throws `CONFIG_INVALID` if it cannot be used. */
-export async function openRegistry({ host, registry, seeds }: NodeConfig, log: Logger): Promise<PeerRegistry> {
+export async function openRegistry({ host, registry, seeds }: NodeConfig, logger: Logger): Promise<PeerRegistry> {
   switch (registry.kind) {
     case 'static':
       return new StaticRegistry(seeds);
     case 'file':
-      return FileRegistry.open({ path: registry.path, log });
+      return FileRegistry.open({ path: registry.path, logger });
     case 'dns':
-      return DnsRegistry.open({ ...registry, family: familyOf(host), log });
+      return DnsRegistry.open({ ...registry, family: familyOf(host), logger });
   }
 }
 

@@ -6,10 +6,10 @@ import { toHex } from '@grapevine/shared/log/bytes.ts';
 import { erasuresTopic } from '@grapevine/shared/log/internal-topics.ts';
 import { createLogger } from '@grapevine/shared/logging.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/origin-log.ts';
-import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
 import { seqKey } from '../store/keys.ts';
 import { listQuarantined, putQuarantined } from '../store/quarantine.ts';
-import { MemoryLogStore } from '../views/memory-log-store.ts';
+import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 import { showReturned } from '../views/projection.ts';
 import { readableViews } from '../views/readable-views.ts';
 import { erasureRecord, withCopies } from '../views/requested-erasures.ts';
@@ -22,7 +22,7 @@ function newEraser({ log }, wipe = async () => undefined) {
     erasures: log.erasures,
     store: log,
     wipe,
-    hash: fastTreeHash,
+    hash: nodeTreeHash,
     clock,
     logger: createLogger({ name: 'test', level: 'silent' }),
     onDamage: (damage) => assert.fail(damage),
@@ -54,7 +54,7 @@ const request = (ids) =>
   );
 
 test('a requested erasure takes effect when it is flushed, on reads, totals and the digests that caches compare', async () => {
-  const store = await MemoryLogStore.open(fastTreeHash);
+  const store = await MemoryLogStore.open(nodeTreeHash);
   const { log } = store;
   const { views } = log;
   const [author, other] = [new OriginLog('a'), new OriginLog('b')];
@@ -82,7 +82,7 @@ function retriedPublish() {
 }
 
 test('a request to erase a message names its copies in the same topic, whichever id it was given', async () => {
-  const { log } = await MemoryLogStore.open(fastTreeHash);
+  const { log } = await MemoryLogStore.open(nodeTreeHash);
   const { segments, ids } = retriedPublish();
   await log.commit(segments);
   for (const id of ids.slice(0, 2)) {
@@ -95,7 +95,7 @@ test('a request to erase a message names its copies in the same topic, whichever
 
 test('files are wiped of a message whose key another one took over, also after a crash', async () => {
   const { segments, ids } = retriedPublish();
-  const store = await MemoryLogStore.open(fastTreeHash);
+  const store = await MemoryLogStore.open(nodeTreeHash);
   await store.log.commit(segments);
   await store.log.commit([new OriginLog('c').segment([request([ids[0]])])]);
   const restarted = await store.crash();
@@ -116,7 +116,7 @@ test('a reader gets the next message with a key, in whatever order the messages 
     [first, erasure, second],
     [erasure, second, first],
   ]) {
-    const { log } = await MemoryLogStore.open(fastTreeHash);
+    const { log } = await MemoryLogStore.open(nodeTreeHash);
     // Commits that do not wait for each other are written in transactions of their own.
     await Promise.all(order.map((segment) => Promise.resolve().then(() => log.commit([segment]))));
     const { items } = log.views.since(new Map(), new Set(['news']), 9);
@@ -128,7 +128,7 @@ test('a reader gets the next message with a key, in whatever order the messages 
 });
 
 test('files are wiped after erasures, and again after a failure or a restart, but not without a reason', async () => {
-  let store = await MemoryLogStore.open(fastTreeHash);
+  let store = await MemoryLogStore.open(nodeTreeHash);
   const origin = new OriginLog('a');
   const segment = origin.segment([{ body: 'secret 0' }, { body: 'stays' }]);
   await store.log.commit([segment, origin.segment([request([idsOf(segment)[0]])])]);
@@ -156,7 +156,7 @@ test('files are wiped after erasures, and again after a failure or a restart, bu
 });
 
 test('a message is erased in the next pass if the disk fails in one', async () => {
-  const store = await MemoryLogStore.open(fastTreeHash);
+  const store = await MemoryLogStore.open(nodeTreeHash);
   const origin = new OriginLog('a');
   const segment = origin.segment([{ body: 'secret 0' }]);
   await store.log.commit([segment, origin.segment([request(idsOf(segment))])]);
@@ -171,7 +171,7 @@ test('a message is erased in the next pass if the disk fails in one', async () =
 });
 
 test('damaged bytes that are kept of an erased message are deleted too', async () => {
-  const store = await MemoryLogStore.open(fastTreeHash);
+  const store = await MemoryLogStore.open(nodeTreeHash);
   const origin = new OriginLog('a');
   const segment = origin.segment([{ body: 'x' }, { body: 'y' }]);
   const record = { origin: origin.id, foundMs: 1, repairedMs: 2, reason: 'a test', bytes: Uint8Array.of(1, 2, 3) };
@@ -190,7 +190,7 @@ test('damaged bytes that are kept of an erased message are deleted too', async (
 });
 
 test('only callers who may read the topic can tell that a message was erased', async () => {
-  const { log } = await MemoryLogStore.open(fastTreeHash);
+  const { log } = await MemoryLogStore.open(nodeTreeHash);
   const author = new OriginLog('a');
   const segment = author.segment([{ topic: 'news' }, { topic: 'news', erased: true }]);
   const [id, expired] = idsOf(segment);
@@ -205,7 +205,7 @@ test('only callers who may read the topic can tell that a message was erased', a
 });
 
 test('a reader can ask which messages were erased since its last read, in the topics that it may read', async () => {
-  const { log } = await MemoryLogStore.open(fastTreeHash);
+  const { log } = await MemoryLogStore.open(nodeTreeHash);
   const origin = new OriginLog('a');
   const segment = origin.segment([{ topic: 'news' }, { topic: 'news' }, { topic: 'news' }]);
   const ids = idsOf(segment);
@@ -224,7 +224,7 @@ test('a reader can ask which messages were erased since its last read, in the to
 });
 
 test('messages that arrive after their erasure was requested, or after a restart, are erased too', async () => {
-  let store = await MemoryLogStore.open(fastTreeHash);
+  let store = await MemoryLogStore.open(nodeTreeHash);
   const [away, other] = [new OriginLog('a'), new OriginLog('b')];
   const segments = [0, 1].map((i) => away.segment([{ body: `secret ${i}` }]));
   await store.log.commit([other.segment([request(segments.flatMap(idsOf))])]);
@@ -239,7 +239,7 @@ test('messages that arrive after their erasure was requested, or after a restart
 });
 
 test('a body that a repair brought back is found again within a minute', async () => {
-  const store = await MemoryLogStore.open(fastTreeHash);
+  const store = await MemoryLogStore.open(nodeTreeHash);
   const [author, other] = [new OriginLog('a'), new OriginLog('b')];
   const segment = author.segment([{ body: 'secret 0' }, { body: 'stays' }]);
   const [id] = idsOf(segment);
@@ -258,7 +258,7 @@ test('a body that a repair brought back is found again within a minute', async (
 });
 
 test('records are in no list, and text in their topic erases nothing', async () => {
-  const store = await MemoryLogStore.open(fastTreeHash);
+  const store = await MemoryLogStore.open(nodeTreeHash);
   const { log } = store;
   const origin = new OriginLog('a');
   const segment = origin.segment([{ body: 'kept' }]);
@@ -280,7 +280,7 @@ test('records are in no list, and text in their topic erases nothing', async () 
 });
 
 test('a request for many messages erases some at once, and the others soon', async () => {
-  const store = await MemoryLogStore.open(fastTreeHash);
+  const store = await MemoryLogStore.open(nodeTreeHash);
   const origin = new OriginLog('a');
   const segment = origin.segment(Array.from({ length: 40 }, (_, i) => ({ body: `secret ${i % 10}` })));
   await store.log.commit([segment, origin.segment([request(idsOf(segment))])]);

@@ -7,12 +7,12 @@ import { ManualClock } from '@grapevine/shared/clock.ts';
 import type { RetentionRule } from '@grapevine/shared/config/schema.ts';
 import { createLogger } from '@grapevine/shared/logging.ts';
 import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
-import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
-import { databaseFolder, openNodeStore } from '../node-store.ts';
+import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
+import { databaseFolder, openNodeStore } from '../open-node-store.ts';
 import type { DataDamage } from '../store/damage.ts';
 import { seqKey } from '../store/keys.ts';
 import type { LogStore } from '../store/log-store.ts';
-import { MemoryLogStore } from '../views/memory-log-store.ts';
+import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 import { Retention } from './retention.ts';
 import { RetentionRules } from './rules.ts';
 import type { UnfinishedWork } from './unfinished-work.ts';
@@ -28,7 +28,7 @@ function retentionOf(
     rules: new RetentionRules(rules),
     store,
     work,
-    hash: fastTreeHash,
+    hash: nodeTreeHash,
     clock,
     logger: createLogger({ name: 'test', level: 'silent' }),
     onDamage: (one) => damage.push(one),
@@ -70,7 +70,7 @@ describe('retention and damage', () => {
   const clock = new ManualClock(1_800_000_000_000);
 
   async function damagedStore(change: (bytes: Uint8Array) => Uint8Array | undefined) {
-    const store = await MemoryLogStore.open(fastTreeHash);
+    const store = await MemoryLogStore.open(nodeTreeHash);
     const origin = new OriginLog('a');
     for (let i = 0; i < 3; i++) await store.log.commit([origin.segment([{}, {}])]);
     const key = seqKey(origin.id, 2);
@@ -144,7 +144,7 @@ describe('retention and work queues', () => {
     ['large', { topics: 'jobs', maxBytes: 0 }],
   ] as const) {
     test(`messages of a topic that is too ${what} stay until they are processed or expired`, async () => {
-      const { log } = await MemoryLogStore.open(fastTreeHash);
+      const { log } = await MemoryLogStore.open(nodeTreeHash);
       const origin = new OriginLog('a');
       for (let i = 0; i < 3; i++) await log.commit([origin.segment([{ topic: 'jobs' }, { topic: 'jobs' }])]);
       const open = new Set([1, 4]);

@@ -1,7 +1,8 @@
 import { systemClock as clock } from '@grapevine/shared/clock.ts';
 import { systemRandom as random } from '@grapevine/shared/random.ts';
+import type { ClusterNode, Integrity } from '../cluster-node.ts';
 import { nodeHeadVerifier } from '../crypto/ed25519.ts';
-import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
 import { Repairer } from '../damage/repairer.ts';
 import { Repairs } from '../damage/repairs.ts';
 import { Scrubber } from '../damage/scrubber.ts';
@@ -11,7 +12,6 @@ import { setAsideFolder } from '../forks/set-aside.ts';
 import { type PeerAccess, PeerClient } from '../http/peer-client.ts';
 import { peerSegments } from '../http/peer-segments.ts';
 import { requireMember } from '../http/require-member.ts';
-import type { ClusterNode, Integrity } from '../node.ts';
 import type { Startup } from './startup.ts';
 
 /** Time limit for comparing all logs with those of one peer, in milliseconds. A comparison that takes longer is retried later. */
@@ -20,7 +20,7 @@ const comparisonMs = 30_000;
 /** Creates what finds and repairs damage and forks in the logs of `node`. Starts nothing. */
 export function createIntegrity({ config, logger }: Startup, node: ClusterNode, access: PeerAccess): Integrity {
   const { scrub, dataDir } = config.node;
-  const common = { store: node.log, checks: { hash: fastTreeHash, verifier: nodeHeadVerifier }, clock, logger };
+  const common = { store: node.log, checks: { hash: nodeTreeHash, verifier: nodeHeadVerifier }, clock, logger };
   const source = peerSegments({ peers: () => node.members().filter(({ name }) => name !== node.name), access, random });
   const repairer = new Repairer({ ...common, source });
   const scrubber = new Scrubber({ ...common, repairer, options: scrub, commits: () => node.replica.counts.commits });

@@ -4,10 +4,10 @@ import { observeUsedBytes } from '../archive/archive-metrics.ts';
 import { ArchiveReader } from '../archive/archive-reader.ts';
 import { type Bodies, localBodies } from '../archive/bodies.ts';
 import { openArchive } from '../archive/open-archive.ts';
-import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
 import { claimBootEpoch } from '../data-folder/boot-epoch.ts';
 import { claimFolder } from '../data-folder/folder-owner.ts';
-import { type NodeStore, openNodeStore } from '../node-store.ts';
+import { type NodeStore, openNodeStore } from '../open-node-store.ts';
 import { type OwnOrigin, openOwnOrigin, retireCopiedOrigin } from '../own-origin.ts';
 import { StoreHealth } from '../store-health.ts';
 import { signLastCommit } from '../unsigned-commit.ts';
@@ -43,7 +43,7 @@ export async function openData({ config, logger, metrics, opened }: Startup): Pr
 
   const archive = openArchive(config.archive, name);
   if (archive === undefined) return { ...identity, store, disk, bodies: localBodies, archived: undefined };
-  const reader = new ArchiveReader({ archive, data: store.log.flushed, hash: fastTreeHash });
+  const reader = new ArchiveReader({ archive, data: store.log.flushed, hash: nodeTreeHash });
   store.log.restoreWith((segment) => reader.segment(segment));
   return { ...identity, store, disk, bodies: reader, archived: { archive, reader } };
 }

@@ -12,11 +12,11 @@ import type { PeerRegistry } from '@grapevine/shared/registry/peer-registry.ts';
 import type { PeerAccess } from '../http/peer-client.ts';
 import { openRegistry } from '../registry/open-registry.ts';
 import { advertisedHost } from '../transport/advertised-host.ts';
+import { defaultDatagramBytes } from '../transport/default-datagram-bytes.ts';
 import { SealedTransport } from '../transport/sealed-transport.ts';
 import { sealWithKeys } from '../transport/sealing-keys.ts';
 import { openUdpTransport, type UdpCounts } from '../transport/udp-transport.ts';
-import { usualDatagramBytes } from '../transport/usual-datagram-bytes.ts';
-import { PlainOpener, PlainSealer } from '../wire/plain.ts';
+import { CleartextOpener, CleartextSealer } from '../wire/cleartext.ts';
 import type { NodeData } from './open-data.ts';
 import type { Startup } from './startup.ts';
 
@@ -43,7 +43,7 @@ export async function openNetwork(startup: Startup, { signer, bootEpoch }: NodeD
     logger.info(advertised, 'other nodes use this host to reach this node; change it with node.advertiseHost');
 
   const { clusterKeyFile: path, rotateAfterMs } = config.secrets;
-  const keys = await KeyFile.open({ path, rotateAfterMs, clock: systemClock, log: logger });
+  const keys = await KeyFile.open({ path, rotateAfterMs, clock: systemClock, logger });
   opened.defer(() => keys.stop());
   const registry = await openRegistry(config.node, logger);
   opened.defer(() => registry.stop());
@@ -53,14 +53,14 @@ export async function openNetwork(startup: Startup, { signer, bootEpoch }: NodeD
   opened.defer(() => socket.close());
   const { origin } = signer;
   const protection = gossip.insecure
-    ? { sealer: new PlainSealer(origin), opener: new PlainOpener(origin) }
+    ? { sealer: new CleartextSealer(origin), opener: new CleartextOpener(origin) }
     : await sealWithKeys({ keys, origin, bootEpoch, logger });
-  const maxDatagramBytes = gossip.maxDatagramBytes ?? usualDatagramBytes(host);
+  const maxDatagramBytes = gossip.maxDatagramBytes ?? defaultDatagramBytes(host);
   const transport = new SealedTransport({ transport: socket, ...protection, maxDatagramBytes });
 
-  const tls = files && (await MutualTls.open({ files, log: logger }));
+  const tls = files && (await MutualTls.open({ files, logger }));
   opened.defer(() => tls?.stop());
-  watchCertificateExpiry(metrics, { 'node.tls': tls }, { clock: systemClock, log: logger });
+  watchCertificateExpiry(metrics, { 'node.tls': tls }, { clock: systemClock, logger });
   const identityKeys = keys.identityKeys('node-identity');
   const access: PeerAccess = {
     signer: new IdentitySigner(identityKeys, 'node', systemClock),

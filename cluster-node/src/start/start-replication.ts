@@ -3,13 +3,13 @@ import type { NodeConfig } from '@grapevine/shared/config/schema.ts';
 import { systemRandom } from '@grapevine/shared/random.ts';
 import { timeArrivals } from '../arrival-times.ts';
 import { observeClockDifferences, reportClockDifferences } from '../clock-differences.ts';
+import { ClusterNode } from '../cluster-node.ts';
 import type { ReplicaOptions } from '../core/replica.ts';
 import { AheadVerifier } from '../crypto/ahead-verifier.ts';
-import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
 import { raiseBootEpoch } from '../data-folder/boot-epoch.ts';
 import { PeerClient } from '../http/peer-client.ts';
 import { httpUrl } from '../membership-report.ts';
-import { ClusterNode } from '../node.ts';
 import { observeNode } from '../node-metrics.ts';
 import { RetentionRules } from '../retention/rules.ts';
 import { spokenVersions } from '../wire/version.ts';
@@ -25,7 +25,7 @@ export function startReplication(startup: Startup, data: NodeData, network: Node
   const { access, transport } = network;
   const node = new ClusterNode({
     options: replicaOptions(config.node, data, network),
-    ports: { hash: fastTreeHash, signer, random: systemRandom },
+    ports: { hash: nodeTreeHash, signer, random: systemRandom },
     verifier: new AheadVerifier(),
     segments: (peer, request, signal) =>
       new PeerClient({ name: peer.name, http: httpUrl(peer) }, access, signal).segments(request),

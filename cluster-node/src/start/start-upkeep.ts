@@ -2,8 +2,8 @@ import { systemClock } from '@grapevine/shared/clock.ts';
 import { observeArchive } from '../archive/archive-metrics.ts';
 import { Archiver } from '../archive/archiver.ts';
 import { LogCloser } from '../closed-logs/log-closer.ts';
-import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
-import type { ClusterNode } from '../node.ts';
+import type { ClusterNode } from '../cluster-node.ts';
+import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
 import type { OpenQueues } from '../queue-driver/open-queues.ts';
 import { Eraser } from '../retention/eraser.ts';
 import { Retention } from '../retention/retention.ts';
@@ -24,7 +24,7 @@ export function startUpkeep(startup: Startup, data: NodeData, node: ClusterNode,
   runTask(startup, forks);
 
   const onDamage = (damage: DataDamage): void => node.suspect(damage);
-  const common = { store: store.log, hash: fastTreeHash, clock: systemClock, logger, onDamage };
+  const common = { store: store.log, hash: nodeTreeHash, clock: systemClock, logger, onDamage };
   runTask(startup, new Eraser({ ...common, erasures: store.erasures, wipe: store.wipe }));
   const { closedLogs } = store.log;
   runTask(

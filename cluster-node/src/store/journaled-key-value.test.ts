@@ -9,7 +9,7 @@ import { journalNames } from './journal-format.ts';
 import { JournaledKeyValue, readJournaled } from './journaled-key-value.ts';
 import type { Change, KeyValueReader } from './key-value.ts';
 import { everything } from './keys.ts';
-import { MemoryKeyValue } from './memory-key-value.ts';
+import { MemoryKeyValue } from './memory-key-value.fixture.ts';
 import { type StoreObserver, silentObserver } from './store-observer.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'grapevine-journaled-'));

@@ -11,7 +11,7 @@ import { JournaledKeyValue } from './journaled-key-value.ts';
 import type { Change, KeyRange, KeyValueReader, KeyValueStore } from './key-value.ts';
 import { everything } from './keys.ts';
 import { LmdbKeyValue } from './lmdb-key-value.ts';
-import { MemoryKeyValue } from './memory-key-value.ts';
+import { MemoryKeyValue } from './memory-key-value.fixture.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'grapevine-kv-'));
 after(() => rmSync(folder, { recursive: true }));

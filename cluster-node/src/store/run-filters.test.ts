@@ -5,7 +5,7 @@ import { SeededRandom } from '@grapevine/shared/random.ts';
 import { Batch } from './batch.ts';
 import { DataDamage } from './damage.ts';
 import { chunkKey, metaKey } from './keys.ts';
-import { MemoryKeyValue } from './memory-key-value.ts';
+import { MemoryKeyValue } from './memory-key-value.fixture.ts';
 import { Memtable } from './memtable.ts';
 import { placeOf, prefixBytes } from './place-record.ts';
 import { RunFilters } from './run-filters.ts';

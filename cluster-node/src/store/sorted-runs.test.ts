@@ -4,7 +4,7 @@ import { describe, test } from 'node:test';
 import { toHex } from '@grapevine/shared/log/bytes.ts';
 import { Batch } from './batch.ts';
 import { everything } from './keys.ts';
-import { MemoryKeyValue } from './memory-key-value.ts';
+import { MemoryKeyValue } from './memory-key-value.fixture.ts';
 import { Memtable } from './memtable.ts';
 import { type Place, placeOf, recordBytes } from './place-record.ts';
 import { findInRuns } from './run-search.ts';

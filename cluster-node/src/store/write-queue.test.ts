@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import type { Batch } from './batch.ts';
-import { MemoryKeyValue } from './memory-key-value.ts';
+import { MemoryKeyValue } from './memory-key-value.fixture.ts';
 import { WriteQueue } from './write-queue.ts';
 
 /** A queue whose disk holds back writes, with a list of all events in order. */

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { keyRingOf } from '../wire/key-ring.ts';
+import { keyRingOf } from '../wire/key-ring.fixture.ts';
 import type { Nudge } from '../wire/messages.ts';
 import { Opener, Sealer } from '../wire/seal.ts';
-import { MemoryNetwork } from './memory-transport.ts';
+import { MemoryNetwork } from './memory-transport.fixture.ts';
 import { type MessageListener, SealedTransport } from './sealed-transport.ts';
 
 const ring = keyRingOf([new Uint8Array(32).fill(1)]);

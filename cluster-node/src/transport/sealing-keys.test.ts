@@ -7,7 +7,8 @@ import { KeyFile } from '@grapevine/shared/identity/key-file.ts';
 import { recordingLog } from '@grapevine/test/fixtures/recording-log.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
-import { clusterKeyOf, keyRingOf } from '../wire/key-ring.ts';
+import { keyRingOf } from '../wire/key-ring.fixture.ts';
+import { clusterKeyOf } from '../wire/key-ring.ts';
 import { Opener, Sealer } from '../wire/seal.ts';
 import { sealWithKeys } from './sealing-keys.ts';
 
@@ -19,7 +20,7 @@ test('datagrams are sealed and opened during a change of keys, and refused with 
   const path = join(folder.path, 'cluster.key');
   await writeFile(path, `${a}\n`);
   const { log } = recordingLog();
-  const keys = await KeyFile.open({ path, rotateAfterMs: 500, clock: systemClock, log, pollMs: 20 });
+  const keys = await KeyFile.open({ path, rotateAfterMs: 500, clock: systemClock, logger: log, pollMs: 20 });
   t.after(() => keys.stop());
   const { sealer, opener } = await sealWithKeys({ keys, origin, bootEpoch: 1, logger: log });
   const [ofA, ofB] = await Promise.all([a, b].map(clusterKeyOf));

@@ -4,14 +4,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
-import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
-import { databaseFolder, openNodeStore } from '../node-store.ts';
+import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
+import { databaseFolder, openNodeStore } from '../open-node-store.ts';
 import { positionChange, readPosition, withNewSalt } from '../store/journal-position.ts';
 import type { Change, KeyValueReader } from '../store/key-value.ts';
 import { LmdbKeyValue } from '../store/lmdb-key-value.ts';
 import { outdatedViews } from '../store/schema.ts';
 import { buildStates } from './build-states.ts';
-import { MemoryLogStore } from './memory-log-store.ts';
+import { MemoryLogStore } from './memory-log-store.fixture.ts';
 import { allRecords } from './state-records.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'grapevine-states-'));
@@ -36,7 +36,7 @@ test('builds the states of existing data, with every kind of message', async () 
       { key: 'l', erased: true },
     ]),
   );
-  const store = await MemoryLogStore.open(fastTreeHash);
+  const store = await MemoryLogStore.open(nodeTreeHash);
   for (const segment of [...many, ...others]) await store.log.commit([segment]);
   const expected = statesOf(store.disk);
   assert.ok(expected.length > 5_000);

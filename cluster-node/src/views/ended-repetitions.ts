@@ -6,7 +6,7 @@ import { groupHeader, repetitionOf } from '@grapevine/shared/contracts/queue-hea
 import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/log/bytes.ts';
 import { erasuresTopic, recordMark } from '@grapevine/shared/log/internal-topics.ts';
 import { hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
-import type { EntryDraft } from '../core/writer.ts';
+import type { EntryDraft } from '../core/entry-draft.ts';
 import type { LocalEntry } from '../wire/archived-record.ts';
 import type { Views } from './views.ts';
 

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { OriginLog, type TestMessage } from '@grapevine/test/fixtures/origin-log.ts';
-import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
 import type { CheckedSegment } from '../store/log-store.ts';
-import { MemoryKeyValue } from '../store/memory-key-value.ts';
+import { MemoryKeyValue } from '../store/memory-key-value.fixture.ts';
 import { IndexedLogStore } from './indexed-log-store.ts';
-import { MemoryLogStore } from './memory-log-store.ts';
+import { MemoryLogStore } from './memory-log-store.fixture.ts';
 
 function idOf({ leafHashes }: CheckedSegment, i: number): string {
   return leafHashes.subarray(32 * i, 32 * (i + 1)).toHex();
@@ -19,7 +19,7 @@ function many(): TestMessage[][] {
 
 describe('a log store with pending writes', () => {
   test('shows nothing of a commit before it is flushed (D1)', async () => {
-    const store = await MemoryLogStore.open(fastTreeHash);
+    const store = await MemoryLogStore.open(nodeTreeHash);
     const { log, disk } = store;
     const origin = new OriginLog('a');
     await log.commit([origin.segment([{ topic: 'old' }])]);
@@ -45,7 +45,7 @@ describe('a log store with pending writes', () => {
 
   test('has all flushed data after a crash and accepts new commits', async () => {
     const origin = new OriginLog('a');
-    let store = await MemoryLogStore.open(fastTreeHash);
+    let store = await MemoryLogStore.open(nodeTreeHash);
     const segments = many().map((messages) => origin.segment(messages));
     const kept = segments.slice(0, 18);
     for (const segment of kept) await store.log.commit([segment]);
@@ -62,7 +62,7 @@ describe('a log store with pending writes', () => {
   });
 
   test('keeps the index when a change fails after it has flushed it', async () => {
-    const store = await MemoryLogStore.open(fastTreeHash);
+    const store = await MemoryLogStore.open(nodeTreeHash);
     const origin = new OriginLog('a');
     const segments = many().map((messages) => origin.segment(messages));
     for (const segment of segments.slice(0, 15)) await store.log.commit([segment]);
@@ -82,7 +82,7 @@ describe('a log store with pending writes', () => {
   });
 
   test('stores nothing of failed commits, and accepts them when they are repeated', async () => {
-    const { log, disk } = await MemoryLogStore.open(fastTreeHash);
+    const { log, disk } = await MemoryLogStore.open(nodeTreeHash);
     const [first, ...rest] = many();
     const origin = new OriginLog('a');
     const segment = origin.segment(first ?? []);
@@ -111,7 +111,7 @@ describe('opening a log store with invalid data', () => {
   const schema = { table: 'meta', key: new TextEncoder().encode('schema') } as const;
   const opening = async (disk: MemoryKeyValue) => {
     try {
-      await IndexedLogStore.open(disk, fastTreeHash);
+      await IndexedLogStore.open(disk, nodeTreeHash);
       return 'open';
     } catch (error) {
       return error instanceof GrapevineError ? error.code : error;
@@ -125,7 +125,7 @@ describe('opening a log store with invalid data', () => {
   });
 
   test("reports damage if the layout's version is invalid or missing", async () => {
-    const { log, disk } = await MemoryLogStore.open(fastTreeHash);
+    const { log, disk } = await MemoryLogStore.open(nodeTreeHash);
     await log.commit([new OriginLog('a').segment([{}])]);
     assert.equal(await opening(disk.copy()), 'open');
     for (const value of [undefined, Uint8Array.of(1)]) {

@@ -2,7 +2,7 @@ import type { ErasedMessage } from '@grapevine/shared/contracts/node-api.ts';
 import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/log/bytes.ts';
 import { erasuresTopic, recordMark } from '@grapevine/shared/log/internal-topics.ts';
 import { hashAt, hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
-import type { EntryDraft } from '../core/writer.ts';
+import type { EntryDraft } from '../core/entry-draft.ts';
 import type { CheckedSegment } from '../store/log-store.ts';
 import type { LocalEntry } from '../wire/archived-record.ts';
 import { EndedRepetitions } from './ended-repetitions.ts';

@@ -1,7 +1,7 @@
 import { topicPatternSchema } from '@grapevine/shared/contracts/topic-pattern.ts';
 import { recordMark, schemasTopic } from '@grapevine/shared/log/internal-topics.ts';
 import { z } from 'zod';
-import type { EntryDraft } from '../core/writer.ts';
+import type { EntryDraft } from '../core/entry-draft.ts';
 import type { LocalEntry } from '../wire/archived-record.ts';
 
 const version = 1;

@@ -2,15 +2,15 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { schemasTopic } from '@grapevine/shared/log/internal-topics.ts';
 import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
-import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
-import { MemoryLogStore } from './memory-log-store.ts';
+import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
+import { MemoryLogStore } from './memory-log-store.fixture.ts';
 import { schemaRecord } from './schema-record.ts';
 
 const record = (pattern, version, schema) => schemaRecord('ann', { pattern, version, schema });
 const shown = (found) => found && `${found.pattern} ${found.version} ${JSON.stringify(found.schema)}`;
 
 test('the most specific pattern applies to a topic', async () => {
-  const { log } = await MemoryLogStore.open(fastTreeHash);
+  const { log } = await MemoryLogStore.open(nodeTreeHash);
   const patterns = ['*', 'orders/*', 'orders/eu', 'orders/eu/*', 'o'];
   await log.commit([new OriginLog('a').segment(patterns.map((pattern) => record(pattern, 1, true)))]);
   const applied = ['orders/eu', 'orders/eu/1', 'orders/eu1', 'orders', 'o', 'x'].map((topic) => log.schemas.of(topic));
@@ -32,7 +32,7 @@ test('nodes agree on the current version in whatever order records arrive, and a
   ];
   const states = [];
   for (const segments of orders) {
-    const store = await MemoryLogStore.open(fastTreeHash);
+    const store = await MemoryLogStore.open(nodeTreeHash);
     for (const segment of segments.slice(0, 3)) await store.log.commit([segment]);
     const second = shown(store.log.schemas.of('x'));
     await store.log.commit([segments[3]]);
@@ -49,7 +49,7 @@ test('nodes agree on the current version in whatever order records arrive, and a
 });
 
 test('text in the topic of schemas is no schema', async () => {
-  const { log } = await MemoryLogStore.open(fastTreeHash);
+  const { log } = await MemoryLogStore.open(nodeTreeHash);
   const forged = new TextDecoder('latin1').decode(record('x', 9, false).body);
   await log.commit([new OriginLog('a').segment([{ topic: schemasTopic, body: forged }, record('x', 1, true)])]);
   assert.equal(shown(log.schemas.of('x')), 'x 1 true');

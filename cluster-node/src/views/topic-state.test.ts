@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/origin-log.ts';
-import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
 import type { CheckedSegment } from '../store/log-store.ts';
 import { segmentFrom } from '../store/stored-log.ts';
 import { eraseEntries } from './erasure.ts';
-import { MemoryLogStore } from './memory-log-store.ts';
+import { MemoryLogStore } from './memory-log-store.fixture.ts';
 import type { PageQuery } from './views.ts';
 
 async function storeWith(...segments: readonly CheckedSegment[]): Promise<MemoryLogStore> {
-  const store = await MemoryLogStore.open(fastTreeHash);
+  const store = await MemoryLogStore.open(nodeTreeHash);
   for (const segment of segments) await store.log.commit([segment]);
   return store;
 }
@@ -23,7 +23,7 @@ function stateOf({ log }: MemoryLogStore, query: Partial<PageQuery> = {}): strin
 async function erase({ log }: MemoryLogStore, { segment }: CheckedSegment, seq: number): Promise<void> {
   await log.maintain((batch, indexes) => {
     const stored = segmentFrom(batch, segment.origin, segment.firstSeq);
-    eraseEntries(batch, indexes, fastTreeHash, stored, [seq]);
+    eraseEntries(batch, indexes, nodeTreeHash, stored, [seq]);
   });
 }
 

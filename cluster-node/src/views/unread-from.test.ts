@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/origin-log.ts';
-import { fastTreeHash } from '../crypto/fast-tree-hash.ts';
-import { MemoryLogStore } from './memory-log-store.ts';
+import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
+import { MemoryLogStore } from './memory-log-store.fixture.ts';
 import { ReadProgress } from './read-progress.ts';
 import { StoredHeads } from './stored-heads.ts';
 import { unreadFrom } from './unread-from.ts';
 
 test('finds the first unread entry of a log that was inactive, whatever its length', async () => {
-  const { disk, log } = await MemoryLogStore.open(fastTreeHash);
+  const { disk, log } = await MemoryLogStore.open(nodeTreeHash);
   const [silent, busy] = [new OriginLog('silent'), new OriginLog('busy')];
   for (let i = 0; i < 30; i++) await log.commit([silent.segment([{}, {}, {}], startHlc + BigInt(10 * i))]);
   const read = log.views.reach().clocks;

@@ -1,7 +1,7 @@
-/** Datagrams are sealed with the cluster's key (`seal.ts`) or, in insecure mode, sent as plain text (`plain.ts`). */
+/** Datagrams are sealed with the cluster's key (`seal.ts`) or, in insecure mode, sent unencrypted (`cleartext.ts`). */
 
 /** The first byte of every datagram. */
-export const plainVersion = 0;
+export const cleartextVersion = 0;
 export const sealedVersion = 1;
 
 export interface DatagramSealer {
@@ -25,7 +25,7 @@ export const refusals = [
   'too-short',
   /** The first byte is not a known version. */
   'unknown-version',
-  /** Plain in a cluster that seals datagrams, or the other way round. There is no downgrade. */
+  /** Unencrypted in a cluster that seals datagrams, or the other way round. There is no downgrade. */
   'wrong-mode',
   /** Sealed with a key that is not in this node's ring: from another cluster, or after a failed rotation. */
   'unknown-key',

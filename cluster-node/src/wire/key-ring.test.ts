@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { scryptSync } from 'node:crypto';
 import { test } from 'node:test';
-import { clusterKeyOf, keyRingOf } from './key-ring.ts';
+import { keyRingOf } from './key-ring.fixture.ts';
+import { clusterKeyOf } from './key-ring.ts';
 
 const passphrase = 'n3Zc0VbG7yqLhX2mWkT9sRjD5uPfA8eI';
 

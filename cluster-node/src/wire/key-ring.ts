@@ -38,15 +38,8 @@ export function clusterKeyOf(passphrase: string): Promise<ClusterKey> {
   });
 }
 
-/** A ring of keys with 32 random bytes each. The first one seals. */
-export function keyRingOf(secrets: readonly Uint8Array[]): KeyRing {
-  const opening = secrets.map(clusterKey);
-  const [sealing] = opening;
-  if (sealing === undefined) throw new RangeError('Expected at least one key.');
-  return { sealing, opening };
-}
-
-function clusterKey(secret: Uint8Array): ClusterKey {
+/** Gives a secret of 32 bytes its id. */
+export function clusterKey(secret: Uint8Array): ClusterKey {
   if (secret.length !== keyBytes) throw new RangeError(`Expected a key of ${keyBytes} bytes, found ${secret.length}.`);
   const digest = createHash('sha256').update('grapevine-key-id-v1').update(secret).digest();
   return { id: toHex(digest.subarray(0, 4)), secret };

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { keyRingOf } from './key-ring.ts';
+import { CleartextOpener, CleartextSealer } from './cleartext.ts';
+import { keyRingOf } from './key-ring.fixture.ts';
 import { maxDatagramBytes, maxPayload, sealedOverheadBytes } from './limits.ts';
-import { PlainOpener, PlainSealer } from './plain.ts';
 import { replayWindowSize } from './replay-window.ts';
 import { Opener, Sealer, type SealerOptions } from './seal.ts';
 
@@ -103,7 +103,7 @@ test('keys rotate without losing datagrams, and a removed key opens nothing', ()
 
 test('a node refuses its own datagrams', () => {
   assert.equal(new Opener(ring, sender).open(sealer().seal(plaintext)), 'own');
-  assert.equal(new PlainOpener(sender).open(new PlainSealer(sender).seal(plaintext)), 'own');
+  assert.equal(new CleartextOpener(sender).open(new CleartextSealer(sender).seal(plaintext)), 'own');
 });
 
 test('the next epoch begins after the last counter, so that no nonce is used twice', () => {
@@ -142,15 +142,15 @@ test('only a limited number of senders is remembered, the most recent ones', () 
 });
 
 test('plain datagrams are refused unless in insecure mode, where sealed ones are refused', () => {
-  const plain = new PlainSealer(sender).seal(plaintext);
-  assert.deepEqual(new PlainOpener(receiver).open(plain), { sender, plaintext });
+  const plain = new CleartextSealer(sender).seal(plaintext);
+  assert.deepEqual(new CleartextOpener(receiver).open(plain), { sender, plaintext });
   assert.equal(opener().open(plain), 'wrong-mode');
-  assert.equal(new PlainOpener(receiver).open(sealer().seal(plaintext)), 'wrong-mode');
+  assert.equal(new CleartextOpener(receiver).open(sealer().seal(plaintext)), 'wrong-mode');
 });
 
 test('a plain datagram with an incomplete header is refused', () => {
-  const plain = new PlainSealer(sender).seal(new Uint8Array(0));
-  assert.deepEqual(new PlainOpener(receiver).open(plain), { sender, plaintext: new Uint8Array(0) });
-  assert.equal(new PlainOpener(receiver).open(plain.subarray(0, 16)), 'too-short');
-  assert.equal(new PlainOpener(receiver).open(plain.with(0, 2)), 'unknown-version');
+  const plain = new CleartextSealer(sender).seal(new Uint8Array(0));
+  assert.deepEqual(new CleartextOpener(receiver).open(plain), { sender, plaintext: new Uint8Array(0) });
+  assert.equal(new CleartextOpener(receiver).open(plain.subarray(0, 16)), 'too-short');
+  assert.equal(new CleartextOpener(receiver).open(plain.with(0, 2)), 'unknown-version');
 });

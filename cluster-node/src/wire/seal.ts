@@ -14,10 +14,10 @@ import { hkdfSync } from 'node:crypto';
 import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/log/bytes.ts';
 import { aeadOpen, aeadSeal, nonceBytes } from './aead.ts';
 import {
+  cleartextVersion,
   type DatagramOpener,
   type DatagramSealer,
   type Opened,
-  plainVersion,
   type Refusal,
   sealedVersion,
 } from './datagram.ts';
@@ -151,7 +151,7 @@ export class Opener implements DatagramOpener {
 
   open(datagram: Uint8Array): Opened | Refusal {
     const version = datagram[0];
-    if (version === plainVersion) return 'wrong-mode';
+    if (version === cleartextVersion) return 'wrong-mode';
     if (version !== undefined && version !== sealedVersion) return 'unknown-version';
     if (datagram.length < sealedOverheadBytes) return 'too-short';
     return this.#openSealed(datagram, readHeader(datagram));

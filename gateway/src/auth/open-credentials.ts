@@ -70,6 +70,6 @@ async function openFile<Value>(
     what,
     paths: [path],
     parse: ([text = ''], before) => parse(text, path, before),
-    log: logger,
+    logger,
   });
 }

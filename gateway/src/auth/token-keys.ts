@@ -48,7 +48,7 @@ export class JwksFile implements TokenKeys, Stoppable {
   /** Throws `CONFIG_INVALID`, naming the file, when it cannot be read or used. */
   static async open({ path, logger, ...options }: JwksFileOptions): Promise<JwksFile> {
     const parse = ([text = '']: readonly string[]): Promise<KeySet> => parseKeySet(text, path);
-    return new JwksFile(await WatchedFiles.open({ what: 'token keys', paths: [path], parse, log: logger, ...options }));
+    return new JwksFile(await WatchedFiles.open({ what: 'token keys', paths: [path], parse, logger, ...options }));
   }
 
   get version(): number {

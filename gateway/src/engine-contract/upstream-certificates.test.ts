@@ -25,7 +25,7 @@ before(async () => {
 
 /** Starts a server that responds with the serial number of the certificate that its caller shows. */
 async function startUpstream(files: TlsFiles): Promise<Server> {
-  const tls = resources.use(asDisposable(await MutualTls.open({ files, log: recordingLog().log })));
+  const tls = resources.use(asDisposable(await MutualTls.open({ files, logger: recordingLog().log })));
   const options = { ...tls.credentials, requestCert: true, rejectUnauthorized: true };
   const server = createServer(options, (request, response) => {
     response.setHeader('connection', 'close');

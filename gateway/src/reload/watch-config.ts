@@ -11,7 +11,7 @@ export async function watchConfig(config: ConfigReload, { file }: ConfigSources,
   // Rejected configurations have already been logged, and are shown by the admin listener.
   const reload = (): void => void config.reload().catch(() => {});
   const parse = ([text = '']: readonly string[]): string => text;
-  const watched = await WatchedFiles.open({ what, paths: [file], parse, onRefused: reload, log: logger });
+  const watched = await WatchedFiles.open({ what, paths: [file], parse, onRefused: reload, logger });
   watched.onChange(reload);
   return watched;
 }

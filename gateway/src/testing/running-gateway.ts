@@ -2,7 +2,7 @@ import { createHash, generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { type Clock, ManualClock, systemClock } from '@grapevine/shared/clock.ts';
 import { configSchema } from '@grapevine/shared/config/schema.ts';
 import { IdentityVerifier } from '@grapevine/shared/identity/identity.ts';
-import { fixedKey } from '@grapevine/shared/identity/identity-keys.ts';
+import { fixedKey } from '@grapevine/shared/identity/identity-keys.fixture.ts';
 import { createLogger } from '@grapevine/shared/logging.ts';
 import { systemRandom } from '@grapevine/shared/random.ts';
 import { SignJWT } from 'jose';

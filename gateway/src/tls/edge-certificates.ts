@@ -22,5 +22,5 @@ export function openEdgeCertificates(
     createSecureContext(credentials);
     return credentials;
   };
-  return WatchedFiles.open({ what: 'certificates', paths, parse, decode: decodePem, log: logger });
+  return WatchedFiles.open({ what: 'certificates', paths, parse, decode: decodePem, logger });
 }

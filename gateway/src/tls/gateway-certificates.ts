@@ -22,8 +22,7 @@ export class GatewayCertificates implements Stoppable {
   static async open({ tls, upstreamTls }: GatewayConfig, logger: Logger): Promise<GatewayCertificates> {
     const edge = tls === undefined ? undefined : await openEdgeCertificates(tls, logger);
     try {
-      const upstreams =
-        upstreamTls === undefined ? undefined : await MutualTls.open({ files: upstreamTls, log: logger });
+      const upstreams = upstreamTls === undefined ? undefined : await MutualTls.open({ files: upstreamTls, logger });
       return new GatewayCertificates(edge, upstreams);
     } catch (error) {
       await edge?.stop();

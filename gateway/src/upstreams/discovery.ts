@@ -69,9 +69,7 @@ function staticSource(urls: readonly string[]): InstanceSource {
 
 async function discover(config: Discovered, logger: Logger): Promise<DiscoveredInstances> {
   const registry =
-    config.kind === 'file'
-      ? FileRegistry.open({ path: config.path, log: logger })
-      : DnsRegistry.open({ ...config, log: logger });
+    config.kind === 'file' ? FileRegistry.open({ path: config.path, logger }) : DnsRegistry.open({ ...config, logger });
   return new DiscoveredInstances(await registry, config.scheme, logger);
 }
 

@@ -6,7 +6,7 @@ import { type Clock, systemClock } from '../clock.ts';
 import type { Member } from '../contracts/node-api.ts';
 import { type ListeningServer, listen } from '../http/listen.ts';
 import { IdentitySigner } from '../identity/identity.ts';
-import { fixedKey } from '../identity/identity-keys.ts';
+import { fixedKey } from '../identity/identity-keys.fixture.ts';
 import { scopes } from '../identity/scopes.ts';
 import { SeededRandom } from '../random.ts';
 import type { Caller } from './caller.ts';

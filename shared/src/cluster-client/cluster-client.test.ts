@@ -6,7 +6,7 @@ import { ManualClock, systemClock } from '../clock.ts';
 import { encodeToken } from '../contracts/consistency-token.ts';
 import type { ErrorCode } from '../errors/catalogue.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
-import { fixedKey } from '../identity/identity-keys.ts';
+import { fixedKey } from '../identity/identity-keys.fixture.ts';
 import { ada, clientFor, startClient, startScriptedNode } from './cluster-client.fixture.ts';
 import type { ClusterClient } from './cluster-client.ts';
 import { pause } from './pause.ts';

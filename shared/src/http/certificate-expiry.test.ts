@@ -16,11 +16,11 @@ test('a certificate that ends soon, or has ended, is a metric and a line in the 
   const files = new CertificateAuthority(folder.path, 'ours').issue('node');
   const expiresMs = expiryOf(await readFile(files.certFile, 'utf8'));
   const { log, lines } = recordingLog();
-  const tls = await MutualTls.open({ files, log });
+  const tls = await MutualTls.open({ files, logger: log });
   t.after(() => tls.stop());
   const secondsLeftAt = async (wallMs: number, shown: MutualTls | undefined): Promise<string | undefined> => {
     const registry = createMetrics('test', 'test');
-    watchCertificateExpiry(registry, { 'node.tls': shown }, { clock: new ManualClock(wallMs), log });
+    watchCertificateExpiry(registry, { 'node.tls': shown }, { clock: new ManualClock(wallMs), logger: log });
     return /^grapevine_certificate_seconds_left\{option="node\.tls".*\} (\S+)$/m.exec(await registry.metrics())?.[1];
   };
   assert.equal(await secondsLeftAt(expiresMs - 15 * dayMs, tls), `${15 * 86_400}`);

@@ -29,7 +29,7 @@ export function expiryOf(pem: string): number {
 export function watchCertificateExpiry(
   registry: Registry,
   certificates: Readonly<Record<string, ShownCertificates | undefined>>,
-  { clock, log }: { readonly clock: Clock; readonly log: Logger },
+  { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
 ): void {
   const expiries = new Map<string, number>();
   for (const [option, shown] of Object.entries(certificates)) {
@@ -39,8 +39,8 @@ export function watchCertificateExpiry(
       const leftMs = expiresMs - clock.wallMs();
       if (leftMs >= warnBeforeMs) return;
       const found = { option, expires: new Date(expiresMs).toISOString() };
-      if (leftMs > 0) log.warn(found, 'a certificate of this process expires soon');
-      else log.error(found, 'a certificate of this process has expired: others refuse it');
+      if (leftMs > 0) logger.warn(found, 'a certificate of this process expires soon');
+      else logger.error(found, 'a certificate of this process has expired: others refuse it');
     };
     note();
     shown?.onChange(note);

@@ -26,7 +26,7 @@ before(async () => {
 
 async function opened(t: TestContext, files: TlsFiles) {
   const { log, lines } = recordingLog();
-  const tls = await MutualTls.open({ files, log, pollMs: 20 });
+  const tls = await MutualTls.open({ files, logger: log, pollMs: 20 });
   t.after(() => tls.stop());
   return { tls, lines };
 }
@@ -123,8 +123,8 @@ test('certificates that do not match change nothing, and a process does not star
   await until('the reason', () => lines.some((line) => line.includes('cannot use the certificates')), 30_000);
   assert.equal(tls.credentials, credentials);
   const { log } = recordingLog();
-  await assert.rejects(MutualTls.open({ files, log }));
-  await assert.rejects(MutualTls.open({ files: { ...files, caFile: join(folder, 'absent') }, log }), {
+  await assert.rejects(MutualTls.open({ files, logger: log }));
+  await assert.rejects(MutualTls.open({ files: { ...files, caFile: join(folder, 'absent') }, logger: log }), {
     code: 'CONFIG_INVALID',
   });
 });

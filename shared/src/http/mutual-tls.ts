@@ -18,7 +18,7 @@ export interface TlsFiles {
 
 export interface MutualTlsOptions {
   readonly files: TlsFiles;
-  readonly log: Logger;
+  readonly logger: Logger;
   /** Milliseconds between two checks for changed files. Default: 1,000. */
   readonly pollMs?: number;
 }

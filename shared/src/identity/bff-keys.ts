@@ -22,17 +22,17 @@ export async function openBffKeys(
   { edgeKeyFile, clusterKeyFile, rotateAfterMs }: Config['secrets'],
   nodeTls: Config['bffWeb']['nodeTls'],
   clock: Clock,
-  log: Logger,
+  logger: Logger,
 ): Promise<BffKeys> {
   await using opened = new AsyncDisposableStack();
   const open = async (path: string): Promise<KeyFile> => {
-    const file = await KeyFile.open({ path, rotateAfterMs, clock, log });
+    const file = await KeyFile.open({ path, rotateAfterMs, clock, logger });
     opened.defer(() => file.stop());
     return file;
   };
   const edge = await open(edgeKeyFile);
   const cluster = await open(clusterKeyFile);
-  const tls = nodeTls === undefined ? undefined : await MutualTls.open({ files: nodeTls, log });
+  const tls = nodeTls === undefined ? undefined : await MutualTls.open({ files: nodeTls, logger });
   opened.defer(() => tls?.stop());
   const watched = opened.move();
   return {

@@ -16,11 +16,6 @@ export interface IdentityKeys {
 
 const keyBytes = 32;
 
-/** A key that never changes. */
-export function fixedKey(key: Uint8Array): IdentityKeys {
-  return { signing: key, verifying: [key] };
-}
-
 /** Derives a key of 32 bytes for `purpose` with HKDF-SHA256 (RFC 5869; no salt, info = purpose). */
 export function identityKeyOf(passphrase: string, purpose: KeyPurpose): Uint8Array {
   return new Uint8Array(hkdfSync('sha256', passphrase, '', `grapevine ${purpose}`, keyBytes));

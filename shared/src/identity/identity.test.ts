@@ -3,7 +3,8 @@ import { createHmac } from 'node:crypto';
 import { describe, it } from 'node:test';
 import { ManualClock } from '../clock.ts';
 import { type Audience, type Identity, IdentitySigner, IdentityVerifier } from './identity.ts';
-import { fixedKey, type IdentityKeys, identityKeyOf } from './identity-keys.ts';
+import { fixedKey } from './identity-keys.fixture.ts';
+import { type IdentityKeys, identityKeyOf } from './identity-keys.ts';
 
 const passphrase = 'n3Zc0VbG7yqLhX2mWkT9sRjD5uPfA8eI';
 const key = new Uint8Array(32).fill(1);

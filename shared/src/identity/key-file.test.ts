@@ -7,7 +7,8 @@ import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { systemClock } from '../clock.ts';
 import { IdentitySigner, IdentityVerifier } from './identity.ts';
-import { fixedKey, identityKeyOf } from './identity-keys.ts';
+import { fixedKey } from './identity-keys.fixture.ts';
+import { identityKeyOf } from './identity-keys.ts';
 import { KeyFile } from './key-file.ts';
 import type { ActiveKeys } from './key-rotation.ts';
 
@@ -20,7 +21,7 @@ async function opened(t: TestContext, rotateAfterMs: number) {
   const path = join(folder.path, 'cluster.key');
   await writeFile(path, `${a}\n`);
   const { log, lines } = recordingLog();
-  const file = await KeyFile.open({ path, rotateAfterMs, clock: systemClock, log, pollMs: 20 });
+  const file = await KeyFile.open({ path, rotateAfterMs, clock: systemClock, logger: log, pollMs: 20 });
   t.after(() => file.stop());
   return { path, file, lines };
 }
@@ -95,7 +96,7 @@ test('a process does not start if the key file is missing or contains no passphr
   const { path } = await opened(t, 300);
   const { log } = recordingLog();
   const open = (at: string): Promise<KeyFile> =>
-    KeyFile.open({ path: at, rotateAfterMs: 300, clock: systemClock, log });
+    KeyFile.open({ path: at, rotateAfterMs: 300, clock: systemClock, logger: log });
   await assert.rejects(open(`${path}.absent`), {
     message: `The key file ${path}.absent does not exist: copy it from another process of the cluster; for a new cluster, \`openssl rand -hex 32\` prints one.`,
   });

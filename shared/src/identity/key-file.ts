@@ -13,7 +13,7 @@ export interface KeyFileOptions {
   /** Milliseconds for which a new passphrase only opens before it also seals; see `KeyRotation`. */
   readonly rotateAfterMs: number;
   readonly clock: Clock;
-  readonly log: Logger;
+  readonly logger: Logger;
   /** Milliseconds between two checks for a changed file. Default: 1,000. */
   readonly pollMs?: number;
 }
@@ -106,16 +106,16 @@ export class KeyFile implements Stoppable {
   }
 
   #advance(): void {
-    const { clock, log, path } = this.#options;
+    const { clock, logger, path } = this.#options;
     const before = this.#activeKeys;
     const now = this.#rotation.activeKeys(clock.monotonicMs());
     // Timers may fire slightly too early.
     if (!isDeepStrictEqual(now, before)) {
       this.#activeKeys = now;
       const { sealing, opening } = now;
-      if (sealing !== before.sealing) log.info({ path }, 'sealing with another key of the file');
+      if (sealing !== before.sealing) logger.info({ path }, 'sealing with another key of the file');
       if (opening.length !== before.opening.length)
-        log.info({ path, keys: opening.length }, 'the keys that open have changed');
+        logger.info({ path, keys: opening.length }, 'the keys that open have changed');
       for (const listener of this.#listeners) listener(now);
     }
     this.#scheduleAdvance();

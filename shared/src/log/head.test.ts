@@ -6,7 +6,7 @@ import { referenceRoot } from '../merkle/reference-tree.fixture.ts';
 import { nobleTreeHash as hash } from '../merkle/tree-hash.ts';
 import { toHex } from './bytes.ts';
 import { type Head, headBytes, nobleHeadVerifier, originIdOf } from './head.ts';
-import { nodeRoot } from './node-root.ts';
+import { nodeRoot } from './node-root.fixture.ts';
 
 const secret = new Uint8Array(32).fill(7);
 const publicKey = ed25519.getPublicKey(secret);

@@ -18,7 +18,7 @@ export interface DnsRegistryOptions {
   readonly servers?: readonly string[] | undefined;
   /** Domains in which an unknown name is searched; by default those of the system. */
   readonly searchList?: () => Promise<readonly string[]>;
-  readonly log: Logger;
+  readonly logger: Logger;
 }
 
 /** Timeout of a query in milliseconds, and number of attempts. */
@@ -69,13 +69,13 @@ export class DnsRegistry implements PeerRegistry {
   }
 
   async #query(): Promise<void> {
-    const { name, intervalMs, log } = this.#options;
+    const { name, intervalMs, logger } = this.#options;
     try {
       this.#update(await this.#resolve());
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
       if (!this.#stopped && reason !== this.#lastProblem)
-        log.error({ asked: name, reason }, 'DNS returned no usable peers');
+        logger.error({ asked: name, reason }, 'DNS returned no usable peers');
       this.#lastProblem = reason;
     }
     if (!this.#stopped) this.#timer = setTimeout(() => void this.#query(), intervalMs);
@@ -128,7 +128,7 @@ export class DnsRegistry implements PeerRegistry {
     this.#lastProblem = undefined;
     if (this.#stopped || samePeers(peers, this.#peers)) return;
     this.#peers = peers;
-    this.#options.log.info({ asked: this.#options.name, peers: peers.length }, 'the peers in DNS changed');
+    this.#options.logger.info({ asked: this.#options.name, peers: peers.length }, 'the peers in DNS changed');
     for (const listener of this.#listeners) listener(peers);
   }
 }

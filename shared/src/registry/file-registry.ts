@@ -6,7 +6,7 @@ import type { PeerRegistry, PeersListener } from './peer-registry.ts';
 
 export interface FileRegistryOptions {
   readonly path: string;
-  readonly log: Logger;
+  readonly logger: Logger;
   /** Milliseconds between checks of the file; 1,000 by default. */
   readonly pollMs?: number;
 }

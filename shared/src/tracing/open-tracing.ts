@@ -20,7 +20,7 @@ const maxExports = 4;
 export async function openTracing(
   { endpoint, ratio }: TracingConfig,
   service: { readonly name: string; readonly instance: string },
-  log: Logger,
+  logger: Logger,
 ): Promise<Tracing | undefined> {
   if (endpoint === undefined) return undefined;
   const [api, sdk, { OTLPTraceExporter }, { resourceFromAttributes }] = await Promise.all([
@@ -29,7 +29,7 @@ export async function openTracing(
     import('@opentelemetry/exporter-trace-otlp-http'),
     import('@opentelemetry/resources'),
   ]);
-  const report = (message: string): void => log.warn({ reason: message }, 'could not export traces');
+  const report = (message: string): void => logger.warn({ reason: message }, 'could not export traces');
   const silent = (): void => {};
   api.diag.setLogger({ error: report, warn: silent, info: silent, debug: silent, verbose: silent });
   const exporter = new OTLPTraceExporter({

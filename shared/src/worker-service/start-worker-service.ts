@@ -66,5 +66,5 @@ export async function startWorkerService<Settings>(
 async function watchConfig(sources: ConfigSources, logger: Logger): Promise<WatchedFiles<Config> | undefined> {
   if (sources.file === undefined) return undefined;
   const parse = (): Config => loadConfig(sources);
-  return WatchedFiles.open({ what: 'configuration file', paths: [sources.file], parse, log: logger });
+  return WatchedFiles.open({ what: 'configuration file', paths: [sources.file], parse, logger });
 }

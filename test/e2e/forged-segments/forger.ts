@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { createSocket, type Socket } from 'node:dgram';
 import { once } from 'node:events';
 import { signerFromKey } from '@grapevine/cluster-node/crypto/ed25519.ts';
-import { fastTreeHash } from '@grapevine/cluster-node/crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from '@grapevine/cluster-node/crypto/node-tree-hash.ts';
 import { decodeMessage, encodeMessage } from '@grapevine/cluster-node/wire/codec.ts';
 import type { KeyRing } from '@grapevine/cluster-node/wire/key-ring.ts';
 import {
@@ -161,8 +161,8 @@ function withHead(
   const [record] = records;
   assert.ok(record?.kind === 'entry' && firstSeq === 0 && records.length === 1);
   const bytes = encodeEntry({ ...decodeEntry(record.bytes), body: new TextEncoder().encode('forged') });
-  const frontier = new Frontier(fastTreeHash);
-  frontier.append(fastTreeHash.leaf(bytes));
+  const frontier = new Frontier(nodeTreeHash);
+  frontier.append(nodeTreeHash.leaf(bytes));
   const forged = {
     origin,
     firstSeq,

@@ -1,5 +1,5 @@
-import { fastTreeHash } from '@grapevine/cluster-node/crypto/fast-tree-hash.ts';
-import type { PublishOutcome } from '@grapevine/cluster-node/node-service.ts';
+import { nodeTreeHash } from '@grapevine/cluster-node/crypto/node-tree-hash.ts';
+import type { PublishOutcome } from '@grapevine/cluster-node/publisher.ts';
 import { DataDamage } from '@grapevine/cluster-node/store/damage.ts';
 import type { StoredEntry } from '@grapevine/cluster-node/views/stored-entry.ts';
 import type { Views } from '@grapevine/cluster-node/views/views.ts';
@@ -240,7 +240,7 @@ export class Clients {
     this.counts.reads++;
     const entries = readAll(views);
     for (const { id, entry } of entries) {
-      if (entry.body !== undefined && toHex(fastTreeHash.leaf(encodeEntry(entry))) === id) continue;
+      if (entry.body !== undefined && toHex(nodeTreeHash.leaf(encodeEntry(entry))) === id) continue;
       throw new SafetyViolation('C7', `${node.name} returned wrong content for ${entry.origin}:${entry.seq}`);
     }
     const ids = new Set(entries.map(({ id }) => id));

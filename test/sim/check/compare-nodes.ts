@@ -1,4 +1,4 @@
-import { fastTreeHash } from '@grapevine/cluster-node/crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from '@grapevine/cluster-node/crypto/node-tree-hash.ts';
 import type { Comparison, OriginComparison } from '@grapevine/shared/contracts/node-api.ts';
 import { toHex } from '@grapevine/shared/log/bytes.ts';
 import { compareHeads } from '@grapevine/shared/log/compare-heads.ts';
@@ -9,7 +9,7 @@ import { SafetyViolation } from './violation.ts';
 /** What `GET /v1/compare` would return for two running nodes, from the state that both report. */
 export function compareNodes(a: SimNode, b: SimNode): Promise<Comparison> {
   return compareHeads(sideOf(a), sideOf(b), async (side, origin, size) =>
-    toHex(rootAt((side === 'a' ? a : b).disk.log.tree(origin), fastTreeHash, size)),
+    toHex(rootAt((side === 'a' ? a : b).disk.log.tree(origin), nodeTreeHash, size)),
   );
 }
 

@@ -1,4 +1,4 @@
-import { fastTreeHash } from '@grapevine/cluster-node/crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from '@grapevine/cluster-node/crypto/node-tree-hash.ts';
 import { Problems } from '@grapevine/cluster-node/fsck/problems.ts';
 import { checkData } from '@grapevine/cluster-node/fsck.ts';
 import type { StoredEntry } from '@grapevine/cluster-node/views/stored-entry.ts';
@@ -54,7 +54,7 @@ export function hasErasedBodies({ nodes, clients }: World): boolean {
           .segments(origin)
           .some((bytes) =>
             decodeSegment(bytes).records.some(
-              (record) => record.kind === 'entry' && erased.has(toHex(fastTreeHash.leaf(record.bytes))),
+              (record) => record.kind === 'entry' && erased.has(toHex(nodeTreeHash.leaf(record.bytes))),
             ),
           ),
       ),
@@ -65,11 +65,11 @@ export function hasErasedBodies({ nodes, clients }: World): boolean {
 function rebuild(node: SimNode): Map<string, string[]> {
   const ids = new Map<string, string[]>();
   for (const head of node.disk.heads()) {
-    const frontier = new Frontier(fastTreeHash);
+    const frontier = new Frontier(nodeTreeHash);
     const own: string[] = [];
     for (const bytes of node.disk.segments(head.origin)) {
       for (const record of decodeSegment(bytes).records) {
-        const leaf = record.kind === 'entry' ? fastTreeHash.leaf(record.bytes) : record.leafHash;
+        const leaf = record.kind === 'entry' ? nodeTreeHash.leaf(record.bytes) : record.leafHash;
         frontier.append(leaf);
         own.push(toHex(leaf));
       }
@@ -95,7 +95,7 @@ export function isSound(world: World, node: SimNode): boolean {
 function problemOn({ signatures }: World, { disk }: SimNode): string | undefined {
   if (disk.data === undefined) return undefined;
   const problems = new Problems();
-  checkData(disk.data, { hash: fastTreeHash, verifier: signatures.verifier }, problems);
+  checkData(disk.data, { hash: nodeTreeHash, verifier: signatures.verifier }, problems);
   return problems.list()[0];
 }
 

@@ -1,5 +1,5 @@
 import type { LogReader } from '@grapevine/cluster-node/core/ports.ts';
-import { fastTreeHash } from '@grapevine/cluster-node/crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from '@grapevine/cluster-node/crypto/node-tree-hash.ts';
 import { readHeads } from '@grapevine/cluster-node/store/head-record.ts';
 import type {
   Change,
@@ -11,7 +11,7 @@ import type {
 } from '@grapevine/cluster-node/store/key-value.ts';
 import { seqKey, seqsFrom } from '@grapevine/cluster-node/store/keys.ts';
 import type { CheckedSegment } from '@grapevine/cluster-node/store/log-store.ts';
-import { MemoryKeyValue } from '@grapevine/cluster-node/store/memory-key-value.ts';
+import { MemoryKeyValue } from '@grapevine/cluster-node/store/memory-key-value.fixture.ts';
 import { IndexedLogStore } from '@grapevine/cluster-node/views/indexed-log-store.ts';
 import type { Views } from '@grapevine/cluster-node/views/views.ts';
 import { segmentFirstSeq } from '@grapevine/cluster-node/wire/segment.ts';
@@ -48,7 +48,7 @@ export class StoredDisk implements NodeDisk {
     const memory = this.#memory;
     memory.release();
     // The layout's mark is written before the process does anything else: simulating faults there is not worth the time.
-    const store = await IndexedLogStore.open(new TimedKeyValue(memory, this.#schedule), fastTreeHash);
+    const store = await IndexedLogStore.open(new TimedKeyValue(memory, this.#schedule), nodeTreeHash);
     memory.hold();
     if (memory === this.#memory) this.#store = store;
   }

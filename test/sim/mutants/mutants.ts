@@ -194,7 +194,7 @@ export const mutants: readonly Mutant[] = [
         replace: 'if (!isReady) return true;',
       },
     ],
-    caughtBy: { test: 'cluster-node/src/node.test.ts' },
+    caughtBy: { test: 'cluster-node/src/cluster-node.test.ts' },
   },
   {
     name: 'dates entries by the wall clock alone',

@@ -1,5 +1,5 @@
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
-import { MemoryKeyValue } from '../store/memory-key-value.ts';
+import { MemoryKeyValue } from '../store/memory-key-value.fixture.ts';
 import { IndexedLogStore } from './indexed-log-store.ts';
 
 /** A node's store in memory. Use `disk` to hold, fail or lose its writes. */

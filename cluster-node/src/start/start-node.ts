@@ -4,18 +4,18 @@ import { createMetrics } from '@grapevine/shared/metrics.ts';
 import type { StartedService } from '@grapevine/shared/run-service.ts';
 import { openTracing } from '@grapevine/shared/tracing/open-tracing.ts';
 import type { Logger } from 'pino';
-import { nodeHeadVerifier } from './crypto/ed25519.ts';
-import { fastTreeHash } from './crypto/fast-tree-hash.ts';
-import { retireOriginKey } from './data-folder/origin-key.ts';
-import { type NodeHttpOptions, startNodeHttp } from './http/server.ts';
-import type { ClusterNode } from './node.ts';
-import { type OpenQueues, openQueues } from './queue-driver/open-queues.ts';
-import { observeQueues } from './queue-driver/queue-metrics.ts';
-import { type NodeData, openData } from './start/open-data.ts';
-import { type NodeNetwork, openNetwork } from './start/open-network.ts';
-import { startReplication } from './start/start-replication.ts';
-import { startUpkeep } from './start/start-upkeep.ts';
-import { runTask, type Startup } from './start/startup.ts';
+import type { ClusterNode } from '../cluster-node.ts';
+import { nodeHeadVerifier } from '../crypto/ed25519.ts';
+import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
+import { retireOriginKey } from '../data-folder/origin-key.ts';
+import { type NodeHttpOptions, startNodeHttp } from '../http/server.ts';
+import { type OpenQueues, openQueues } from '../queue-driver/open-queues.ts';
+import { observeQueues } from '../queue-driver/queue-metrics.ts';
+import { type NodeData, openData } from './open-data.ts';
+import { type NodeNetwork, openNetwork } from './open-network.ts';
+import { startReplication } from './start-replication.ts';
+import { startUpkeep } from './start-upkeep.ts';
+import { runTask, type Startup } from './startup.ts';
 
 /** Time for pending requests after a stop signal, in milliseconds. It is shorter than the time for the whole stop. */
 const drainMs = 4_000;
@@ -26,7 +26,7 @@ const idleGraceMs = 2_000;
  * Starts one node. Throws the errors of `openData` and `openNetwork`, or `PORT_TAKEN`. After an error, everything is closed
  * again.
  */
-export async function startNodeService(config: Config, logger: Logger): Promise<StartedService> {
+export async function startNode(config: Config, logger: Logger): Promise<StartedService> {
   const { name } = config.node;
   await using opened = new AsyncDisposableStack();
   const startup: Startup = { config, logger, metrics: createMetrics('cluster-node', name), opened };
@@ -89,7 +89,7 @@ async function serveApi(
   served: Pick<NodeHttpOptions, 'service' | 'queues' | 'tracing'>,
 ): Promise<number> {
   const { name, host, httpPort: port, maxBodyBytes } = config.node;
-  const checks = { headVerifier: nodeHeadVerifier, treeHash: fastTreeHash };
+  const checks = { headVerifier: nodeHeadVerifier, treeHash: nodeTreeHash };
   const portFlag = 'node.httpPort or GRAPEVINE_NODE__HTTP_PORT';
   const http = await startNodeHttp(
     { ...served, ...checks, verifier, access, tls, metrics, logger, clock: systemClock, maxBodyBytes },

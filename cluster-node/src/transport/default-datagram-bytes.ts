@@ -15,7 +15,7 @@ const loopbackAnywhere = 8_192;
  * Default for the largest datagram that a node sends if its socket is bound to `host`. A node that listens on loopback has
  * all its peers there.
  */
-export function usualDatagramBytes(host: string): number {
+export function defaultDatagramBytes(host: string): number {
   const isLoopback = host === 'localhost' || host === '::1' || host.startsWith('127.');
   if (!isLoopback) return anyPath;
   return platform() === 'linux' || platform() === 'win32' ? loopback : loopbackAnywhere;

@@ -1,23 +1,23 @@
-/** A plain datagram, for `insecure: true` only: version u8 = 0 · sender 16 · message. Nothing in it is authenticated. */
+/** An unencrypted datagram, for `insecure: true` only: version u8 = 0 · sender 16 · message. Nothing in it is authenticated. */
 import { fromHex, toHex } from '@grapevine/shared/log/bytes.ts';
 import {
+  cleartextVersion,
   type DatagramOpener,
   type DatagramSealer,
   type Opened,
-  plainVersion,
   type Refusal,
   sealedVersion,
 } from './datagram.ts';
 
 const headerBytes = 17;
 
-export class PlainSealer implements DatagramSealer {
+export class CleartextSealer implements DatagramSealer {
   readonly #header: Uint8Array;
 
   /** `sender` is this node's origin. */
   constructor(sender: string) {
     this.#header = new Uint8Array(headerBytes);
-    this.#header[0] = plainVersion;
+    this.#header[0] = cleartextVersion;
     this.#header.set(fromHex(sender), 1);
   }
 
@@ -29,7 +29,7 @@ export class PlainSealer implements DatagramSealer {
   }
 }
 
-export class PlainOpener implements DatagramOpener {
+export class CleartextOpener implements DatagramOpener {
   readonly #own: string;
 
   /** `own` is this node's origin. Its own datagrams are refused. */
@@ -40,7 +40,7 @@ export class PlainOpener implements DatagramOpener {
   open(datagram: Uint8Array): Opened | Refusal {
     const version = datagram[0];
     if (version === sealedVersion) return 'wrong-mode';
-    if (version !== undefined && version !== plainVersion) return 'unknown-version';
+    if (version !== undefined && version !== cleartextVersion) return 'unknown-version';
     if (datagram.length < headerBytes) return 'too-short';
     const sender = toHex(datagram.subarray(1, headerBytes));
     return sender === this.#own ? 'own' : { sender, plaintext: datagram.subarray(headerBytes) };

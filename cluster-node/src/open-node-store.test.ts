@@ -9,7 +9,7 @@ import { after, describe, test } from 'node:test';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
 import { fsck } from './fsck.ts';
-import { openNodeStore } from './node-store.ts';
+import { openNodeStore } from './open-node-store.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'grapevine-node-store-'));
 after(() => rmSync(root, { recursive: true }));

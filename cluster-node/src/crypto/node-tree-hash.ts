@@ -14,4 +14,4 @@ export function sha256(input: Uint8Array): Uint8Array {
 }
 
 /** The tree hashes of a node, with node:crypto. */
-export const fastTreeHash = treeHashWith(sha256);
+export const nodeTreeHash = treeHashWith(sha256);

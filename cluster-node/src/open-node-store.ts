@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { systemClock } from '@grapevine/shared/clock.ts';
 import { makeFolder } from '@grapevine/shared/make-folder.ts';
 import { nodeHeadVerifier } from './crypto/ed25519.ts';
-import { fastTreeHash } from './crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from './crypto/node-tree-hash.ts';
 import { recoverLogs } from './damage/recover.ts';
 import { lockFolder } from './data-folder/folder-lock.ts';
 import type { EntryReader } from './queue-driver/message-positions.ts';
@@ -57,9 +57,9 @@ export async function openNodeStore(dataDir: string, observer: StoreObserver = s
     // Check this first: nothing may be written to data with another layout.
     checkSchema(database);
     const data = await JournaledKeyValue.open(database, dataDir, observer);
-    const checks = { hash: fastTreeHash, verifier: nodeHeadVerifier };
+    const checks = { hash: nodeTreeHash, verifier: nodeHeadVerifier };
     const recovered = await recoverLogs(data, checks, systemClock.wallMs());
-    const store = await IndexedLogStore.open(data, fastTreeHash);
+    const store = await IndexedLogStore.open(data, nodeTreeHash);
     return {
       recovered,
       log: store,

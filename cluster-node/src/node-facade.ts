@@ -7,25 +7,18 @@ import type {
   MembersResponse,
   RootResponse,
 } from '@grapevine/shared/contracts/node-api.ts';
-import type { PublishRequest, PublishResult } from '@grapevine/shared/contracts/publish.ts';
+import type { PublishRequest } from '@grapevine/shared/contracts/publish.ts';
 import type { RepairReport, RepairRequest } from '@grapevine/shared/contracts/repair.ts';
 import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import type { Bodies } from './archive/bodies.ts';
 import type { MessageSchemas } from './message-schemas/message-schemas.ts';
-import type { WriteConcern } from './publisher.ts';
+import type { PublishOutcome, WriteConcern } from './publisher.ts';
 import type { DataDamage } from './store/damage.ts';
 import type { LogStore } from './store/log-store.ts';
 import type { Views } from './views/views.ts';
 
-export interface PublishOutcome {
-  readonly results: readonly PublishResult[];
-  readonly token: string;
-  /** Whether the requested number of nodes has all messages. False if the timeout passed first. */
-  readonly acknowledged: boolean;
-}
-
 /** The interface of a running node for the HTTP layer. */
-export interface NodeService {
+export interface NodeFacade {
   readonly name: string;
   readonly origin: string;
   readonly log: Pick<LogStore, 'segmentsFrom' | 'tree'>;

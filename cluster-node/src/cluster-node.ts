@@ -19,10 +19,10 @@ import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import { release } from '@grapevine/shared/release.ts';
 import type { Logger } from 'pino';
 import type { Bodies } from './archive/bodies.ts';
+import type { EntryDraft } from './core/entry-draft.ts';
 import type { ReplicaEffect, ReplicaEvent } from './core/events.ts';
 import type { CorePorts } from './core/ports.ts';
 import { Replica, type ReplicaOptions, supersededBy } from './core/replica.ts';
-import type { EntryDraft } from './core/writer.ts';
 import type { AheadVerifier } from './crypto/ahead-verifier.ts';
 import type { Repairs } from './damage/repairs.ts';
 import type { Scrubber } from './damage/scrubber.ts';
@@ -32,8 +32,9 @@ import { type CatchUpEffect, CatchUpStream, type SegmentSource } from './http/ca
 import { namesJobAuthor, withoutFalseAuthor } from './job-author.ts';
 import { logNotice, type OwnReport, reportMembers, reportMembership } from './membership-report.ts';
 import { MessageSchemas } from './message-schemas/message-schemas.ts';
-import type { NodeService, PublishOutcome } from './node-service.ts';
+import type { NodeFacade } from './node-facade.ts';
 import { clockSetBack } from './own-origin.ts';
+import type { PublishOutcome } from './publisher.ts';
 import { Publisher, type WriteConcern } from './publisher.ts';
 import type { DataDamage } from './store/damage.ts';
 import type { CheckedSegment, LogStore } from './store/log-store.ts';
@@ -96,7 +97,7 @@ interface Waiter {
 }
 
 /** A running node. Connects the replica core to a store, a transport and a clock, and serves the HTTP layer. */
-export class ClusterNode implements NodeService, Stoppable {
+export class ClusterNode implements NodeFacade, Stoppable {
   readonly name: string;
   readonly origin: string;
   readonly log: LogStore;

@@ -8,19 +8,19 @@ import type { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts
 import { createLogger } from '@grapevine/shared/logging.ts';
 import { SeededRandom } from '@grapevine/shared/random.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
+import { ClusterNode } from './cluster-node.ts';
 import { AheadVerifier } from './crypto/ahead-verifier.ts';
 import { signerFromKey } from './crypto/ed25519.ts';
-import { fastTreeHash } from './crypto/fast-tree-hash.ts';
+import { nodeTreeHash } from './crypto/node-tree-hash.ts';
 import { createRepairs, createScrubber } from './damage/scrubber.fixture.ts';
 import { idleForkWatch } from './forks/fork-watch.fixture.ts';
 import type { SegmentSource } from './http/catch-up-stream.ts';
-import { ClusterNode } from './node.ts';
-import type { PublishOutcome } from './node-service.ts';
-import { MemoryNetwork } from './transport/memory-transport.ts';
+import type { PublishOutcome } from './publisher.ts';
+import { MemoryNetwork } from './transport/memory-transport.fixture.ts';
 import { SealedTransport } from './transport/sealed-transport.ts';
-import { MemoryLogStore } from './views/memory-log-store.ts';
+import { MemoryLogStore } from './views/memory-log-store.fixture.ts';
+import { CleartextOpener, CleartextSealer } from './wire/cleartext.ts';
 import type { Address } from './wire/messages.ts';
-import { PlainOpener, PlainSealer } from './wire/plain.ts';
 import { spokenVersions } from './wire/version.ts';
 
 const maxDatagramBytes = 1_400;
@@ -52,7 +52,7 @@ async function startNodes(count: number): Promise<TestNode[]> {
 async function startNode(network: MemoryNetwork, address: Address, seeds: readonly Address[]): Promise<TestNode> {
   const random = new SeededRandom(address.port);
   const signer = signerFromKey(random.bytes(32));
-  const store = await MemoryLogStore.open(fastTreeHash);
+  const store = await MemoryLogStore.open(nodeTreeHash);
   stores.set(address.port, store);
   const { origin } = signer;
   const node = new ClusterNode({
@@ -83,7 +83,7 @@ async function startNode(network: MemoryNetwork, address: Address, seeds: readon
       catchUpBytes: 16 * 1024,
       smallestRetentionMs: Number.POSITIVE_INFINITY,
     },
-    ports: { hash: fastTreeHash, signer, random },
+    ports: { hash: nodeTreeHash, signer, random },
     verifier: new AheadVerifier(),
     segments,
     store: store.log,
@@ -96,8 +96,8 @@ async function startNode(network: MemoryNetwork, address: Address, seeds: readon
     }),
     transport: new SealedTransport({
       transport: network.open(address),
-      sealer: new PlainSealer(origin),
-      opener: new PlainOpener(origin),
+      sealer: new CleartextSealer(origin),
+      opener: new CleartextOpener(origin),
       maxDatagramBytes,
     }),
     clock: systemClock,

@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { describe, test } from 'node:test';
 import { nobleTreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
-import { fastTreeHash } from './fast-tree-hash.ts';
+import { nodeTreeHash } from './node-tree-hash.ts';
 
 const bytes = (length) => Uint8Array.from({ length }, (_, i) => (i * 31 + length) % 251);
 const expected = (prefix, data) => createHash('sha256').update(Uint8Array.of(prefix)).update(data).digest('hex');
 
-for (const [platform, hash] of Object.entries({ Node: fastTreeHash, browsers: nobleTreeHash })) {
+for (const [platform, hash] of Object.entries({ Node: nodeTreeHash, browsers: nobleTreeHash })) {
   describe(`the tree hashes for ${platform}`, () => {
     test('hash a leaf of any length behind a 0', () => {
       for (const length of [0, 1, 63, 64, 350, 16_383, 16_384, 16_385, 1_048_576, 2]) {
