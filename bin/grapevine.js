@@ -36,9 +36,9 @@ if (!existsSync(setup)) {
   const isSingle = process.argv.includes('--single');
   if (isSingle) (await import('./single-process.js')).saveMemory();
   module.enableCompileCache(fileURLToPath(new URL('../node_modules/.cache/compile', import.meta.url)));
-  const { checkoutProgram } = await import('../package/checkout-programs.ts');
+  const { checkoutProgram } = await import('./package/checkout-programs.ts');
   // `up --single` runs the services in this process, so it needs the program that contains them.
-  await import(checkoutProgram(isSingle ? 'single/src/main' : 'cli/src/main'));
+  await import(checkoutProgram(isSingle ? 'cli/src/single-main' : 'cli/src/main'));
 } else if (process.execve !== undefined) {
   process.execve(runtime, [runtime, ...process.argv.slice(1)], process.env);
 } else {

@@ -12,7 +12,7 @@ import process from 'node:process';
 
 /** `up --single` runs the services in this process, so it needs the program that contains them. */
 const isSingle = process.argv.includes('--single');
-const commandLine = new URL(`../dist/${isSingle ? 'single' : 'cli'}/src/main.js`, import.meta.url);
+const commandLine = new URL(`../dist/cli/src/${isSingle ? 'single-main' : 'main'}.js`, import.meta.url);
 
 /** Interval of progress dots, in milliseconds. */
 const progressMs = 3_000;
@@ -37,7 +37,7 @@ export async function runInstalled() {
 
 /** Returns the package with the pinned Node for this platform. */
 function wantedRuntime() {
-  const manifest = JSON.parse(readFileSync(new URL('../runtime/package.json', import.meta.url), 'utf8'));
+  const manifest = JSON.parse(readFileSync(new URL('./runtime/package.json', import.meta.url), 'utf8'));
   const platform = `${process.platform}-${process.arch}`;
   const found = Object.entries(manifest.optionalDependencies).find(([name]) => name.endsWith(`-${platform}`));
   if (found === undefined) fail(`there is no Node runtime for ${platform}. Use Linux or macOS on x64 or arm64.`);

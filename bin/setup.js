@@ -202,7 +202,7 @@ function buildConsole() {
 }
 
 function buildPackage() {
-  const result = spawnSync(runtime, [join(root, 'package/build.ts')], { cwd: root, encoding: 'utf8' });
+  const result = spawnSync(runtime, [join(root, 'bin/package/build.ts')], { cwd: root, encoding: 'utf8' });
   if (result.status !== 0) fail(`the package cannot be built.\n${lastLines(result)}`, 'Correct the files named above.');
 }
 

@@ -5,7 +5,7 @@
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { checkoutProgram } from '../package/checkout-programs.ts';
+import { checkoutProgram } from '../bin/package/checkout-programs.ts';
 import { printMostExpensive } from './runner/file-report.ts';
 import { runTestFiles } from './runner/run-files.ts';
 import { runStaticChecks } from './runner/static-checks.ts';

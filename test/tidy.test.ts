@@ -42,16 +42,16 @@ const rules: readonly {
     name: 'cores use no I/O, clocks, randomness or timers',
     check: checkCores,
     broken: {
-      'cluster-node/src/core/clock.ts': '// Date.now() is fine here\nconst now = Date.now();',
-      'cluster-node/src/core/timer.ts': 'setTimeout(f, 1);',
-      'cluster-node/src/wire/keys.ts':
+      'cluster-node/src/replication/core/clock.ts': '// Date.now() is fine here\nconst now = Date.now();',
+      'cluster-node/src/replication/core/timer.ts': 'setTimeout(f, 1);',
+      'cluster-node/src/replication/wire/keys.ts':
         "import { hkdfSync } from 'node:crypto';\nimport { readFileSync } from 'node:fs';",
       'shared/src/merkle/tree.ts': "import { hash } from '../hash.ts';\nimport type { Socket } from 'node:net';",
       'shared/src/hash.ts': "import { hash } from 'node:crypto';",
       'shared/src/log/id.ts': 'const id = Math.random();',
     },
     found: [
-      /^cluster-node\/src\/core\/clock\.ts:2: Date\.now .*Clock port/,
+      /^cluster-node\/src\/replication\/core\/clock\.ts:2: Date\.now .*Clock port/,
       /timer\.ts:1: setTimeout/,
       /id\.ts:1: Math\.random .*Random port/,
       /keys\.ts:2: node:fs/,
@@ -81,7 +81,7 @@ const rules: readonly {
       'shared/src/utils.ts': '',
       'gateway/src/index.ts': '',
       'bff-web/src/topic-helpers.ts': '',
-      'shared/src/clock.ts': '',
+      'shared/src/ports/clock.ts': '',
     },
     found: [/utils\.ts/, /index\.ts/, /topic-helpers\.ts/],
   },

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { after, before, test } from 'node:test';
-import { systemClock } from '@grapevine/shared/clock.ts';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
 import { fixedKey } from '@grapevine/shared/identity/identity-keys.fixture.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { type MobileUnderTest, post, startMobile, withScopes } from './mobile.fixture.ts';
 

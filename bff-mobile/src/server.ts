@@ -4,8 +4,8 @@ import { type BffRequest, createBffServer, type Middleware, unknownPath } from '
 import { bffProbes } from '@grapevine/shared/http/health.ts';
 import type { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
 import { observeRequests, type RequestObservers } from '@grapevine/shared/http/observe-requests.ts';
-import { traceRequests } from '@grapevine/shared/tracing/trace-requests.ts';
-import type { Tracing } from '@grapevine/shared/tracing/tracing.ts';
+import { traceRequests } from '@grapevine/shared/telemetry/tracing/trace-requests.ts';
+import type { Tracing } from '@grapevine/shared/telemetry/tracing/tracing.ts';
 import { type NextFunction, Router } from 'express';
 import { clientCacheHeaders } from './cache-headers.ts';
 import type { Endpoint } from './endpoint.ts';

@@ -1,5 +1,4 @@
 import type { RequestListener, Server } from 'node:http';
-import type { Clock } from '@grapevine/shared/clock.ts';
 import type { ClusterClient } from '@grapevine/shared/cluster-client/cluster-client.ts';
 import { maxForwardedHeaderBytes } from '@grapevine/shared/contracts/headers.ts';
 import { bffProbes } from '@grapevine/shared/http/health.ts';
@@ -8,9 +7,10 @@ import { offeredProtocols } from '@grapevine/shared/http/offer-http2.ts';
 import { sendProblem } from '@grapevine/shared/http/problem-handler.ts';
 import { createInternalServer } from '@grapevine/shared/http/tls-server.ts';
 import type { IdentityVerifier } from '@grapevine/shared/identity/identity.ts';
-import type { Random } from '@grapevine/shared/random.ts';
-import { traceRequests } from '@grapevine/shared/tracing/trace-requests.ts';
-import type { Tracing } from '@grapevine/shared/tracing/tracing.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Random } from '@grapevine/shared/ports/random.ts';
+import { traceRequests } from '@grapevine/shared/telemetry/tracing/trace-requests.ts';
+import type { Tracing } from '@grapevine/shared/telemetry/tracing/tracing.ts';
 import type { Logger } from 'pino';
 import type { Registry } from 'prom-client';
 import { clusterService } from './cluster/service.ts';
@@ -22,11 +22,11 @@ import { ServerReflection } from './generated/grpc/reflection/v1/reflection_pb.t
 import { healthService } from './health.ts';
 import { messagesService } from './messages/service.ts';
 import type { StreamPorts } from './messages/stream-ports.ts';
-import { observeCalls } from './observe-calls.ts';
 import { queuesService } from './queues/service.ts';
 import { reflectionService } from './reflection.ts';
-import { rpcHandler } from './rpc-handler.ts';
-import { serveHttp2 } from './serve-http2.ts';
+import { observeCalls } from './rpc/observe-calls.ts';
+import { rpcHandler } from './rpc/rpc-handler.ts';
+import { serveHttp2 } from './rpc/serve-http2.ts';
 
 export interface ServerLimits extends Pick<StreamPorts, 'heartbeatMs' | 'slowReaderMs' | 'requestTimeoutMs'> {
   readonly maxRequestBytes: number;

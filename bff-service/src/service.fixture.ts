@@ -3,7 +3,7 @@ import { type Client, createClient, type Interceptor, type Transport } from '@co
 import { createConnectTransport, createGrpcTransport, createGrpcWebTransport } from '@connectrpc/connect-node';
 import { listen } from '@grapevine/shared/http/listen.ts';
 import type { Identity } from '@grapevine/shared/identity/identity.ts';
-import { SeededRandom } from '@grapevine/shared/random.ts';
+import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { type BffParts, startBffParts } from '@grapevine/test/fixtures/bff-parts.ts';
 import { Messages } from './generated/grapevine/v1/messages_pb.ts';
 import { createRpcServer, type ServerLimits } from './server.ts';

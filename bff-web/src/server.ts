@@ -5,17 +5,17 @@ import { type ListeningServer, listen } from '@grapevine/shared/http/listen.ts';
 import type { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
 import { observeRequests, type RequestObservers } from '@grapevine/shared/http/observe-requests.ts';
 import type { IdentityVerifier } from '@grapevine/shared/identity/identity.ts';
-import { traceRequests } from '@grapevine/shared/tracing/trace-requests.ts';
-import type { Tracing } from '@grapevine/shared/tracing/tracing.ts';
+import { traceRequests } from '@grapevine/shared/telemetry/tracing/trace-requests.ts';
+import type { Tracing } from '@grapevine/shared/telemetry/tracing/tracing.ts';
 import express, { type RequestHandler, Router } from 'express';
-import { graphiqlPage } from './graphiql.ts';
-import { serveGraphQL } from './graphql-endpoint.ts';
-import type { ReportFor } from './graphql-errors.ts';
-import type { OpenStreams } from './http-results.ts';
+import type { ReportFor } from './graphql/graphql-errors.ts';
+import { createGraphQLServer, graphqlPath, type Yoga, type YogaParts } from './graphql/yoga.ts';
+import { graphiqlPage } from './http/graphiql.ts';
+import { serveGraphQL } from './http/graphql-endpoint.ts';
+import type { OpenStreams } from './http/http-results.ts';
+import { PersistedOperations } from './limits/persisted-operations.ts';
 import { WebMetrics } from './metrics.ts';
-import { PersistedOperations } from './persisted-operations.ts';
-import { WebSockets } from './web-sockets.ts';
-import { createGraphQLServer, graphqlPath, type Yoga, type YogaParts } from './yoga.ts';
+import { WebSockets } from './subscriptions/web-sockets.ts';
 
 export interface WebServerOptions
   extends Pick<YogaParts, 'cluster' | 'figures' | 'gateways' | 'changes' | 'config'>,

@@ -1,6 +1,5 @@
 /** Starts the service for tests, with a cluster of in-memory nodes. */
 
-import { systemClock } from '@grapevine/shared/clock.ts';
 import { timeCalls } from '@grapevine/shared/cluster-client/call-metrics.ts';
 import { ClusterClient } from '@grapevine/shared/cluster-client/cluster-client.ts';
 import type { TopicChanges } from '@grapevine/shared/cluster-client/topic-changes.ts';
@@ -9,14 +8,15 @@ import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import { type Identity, IdentitySigner, IdentityVerifier } from '@grapevine/shared/identity/identity.ts';
 import { fixedKey } from '@grapevine/shared/identity/identity-keys.fixture.ts';
 import { scopes } from '@grapevine/shared/identity/scopes.ts';
-import { createLogger } from '@grapevine/shared/logging.ts';
-import { createMetrics } from '@grapevine/shared/metrics.ts';
-import { SeededRandom } from '@grapevine/shared/random.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import { SeededRandom } from '@grapevine/shared/ports/random.ts';
+import { createLogger } from '@grapevine/shared/telemetry/logging.ts';
+import { createMetrics } from '@grapevine/shared/telemetry/metrics.ts';
 import { type FakeCluster, startFakeCluster } from '@grapevine/test/fixtures/fake-node.ts';
+import { graphqlPath } from './graphql/yoga.ts';
 import { FigureRing } from './history/figures.ts';
 import { GatewayMetrics } from './history/gateway-metrics.ts';
 import { startWebServer } from './server.ts';
-import { graphqlPath } from './yoga.ts';
 
 const edgeKeys = fixedKey(new Uint8Array(32).fill(1));
 const nodeKeys = fixedKey(new Uint8Array(32).fill(2));

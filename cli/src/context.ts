@@ -1,4 +1,4 @@
-import { watchParent } from '@grapevine/shared/parent-watch.ts';
+import { watchParent } from '@grapevine/shared/process/parent-watch.ts';
 import type { CreatePart } from './supervisor/part.ts';
 
 /** Where a command prints to. */

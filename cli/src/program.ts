@@ -1,6 +1,7 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { release } from '@grapevine/shared/release.ts';
+import { release } from '@grapevine/shared/process/release.ts';
 import { Command, CommanderError } from 'commander';
+import { exitCodeOf } from './calls/gateway-errors.ts';
 import { CommandError } from './command-error.ts';
 import { addApiKey } from './commands/api-key.ts';
 import { addCompare } from './commands/compare.ts';
@@ -23,7 +24,6 @@ import { addUp } from './commands/up.ts';
 import { addVerify } from './commands/verify.ts';
 import type { Context } from './context.ts';
 import { exitCodes, type SetExitCode } from './exit-codes.ts';
-import { exitCodeOf } from './gateway-errors.ts';
 import { painter } from './terminal/paint.ts';
 import { printable, printableBlock } from './terminal/printable.ts';
 import { asTyped, withFlagsForNpm } from './typed-command.ts';

@@ -12,7 +12,8 @@ export const isInstalled = !import.meta.filename.endsWith('.ts');
 
 /** Returns the file that runs a service. Services are started as separate processes, never imported. */
 export function entryPointOf(root: string, service: ServiceName): string {
-  return programOf(root, `${service}/src/main`);
+  const isConnector = service === 'webhooks' || service === 'bridge';
+  return programOf(root, isConnector ? `connectors/src/${service}-main` : `${service}/src/main`);
 }
 
 function programOf(root: string, name: string): string {

@@ -7,30 +7,31 @@
  * for await (const message of grapevine.subscribe('orders/eu')) show(message);
  * ```
  */
-import { Api, type ApiOptions, type CallOptions } from './api.ts';
+
 import { errorFrom, type GrapevineError } from './client-error.ts';
-import type { Job } from './job.ts';
 import { draftOf, type Message, type MessageData, messageFields, messageFrom, type PublishOptions } from './message.ts';
-import { Outbox, type OutboxOptions, type RefusedMessage } from './outbox.ts';
-import { OwnReads } from './own-reads.ts';
-import { type Copies, type Published, publishDraft, publishDrafts } from './publishing.ts';
-import { type GroupReport, type GroupSettings, Queue, type WorkOptions } from './queue.ts';
-import { unlessAborted } from './retry.ts';
-import { type SocketSource, Streams } from './streams.ts';
+import { Outbox, type OutboxOptions, type RefusedMessage } from './publishing/outbox.ts';
+import { type Copies, type Published, publishDraft, publishDrafts } from './publishing/publishing.ts';
+import type { Job } from './queues/job.ts';
+import { type GroupReport, type GroupSettings, Queue, type WorkOptions } from './queues/queue.ts';
+import { OwnReads } from './reading/own-reads.ts';
 import {
   type Erasure,
   type LiveMessage,
   type SubscribeOptions,
   type Subscription,
   Subscriptions,
-} from './subscriptions.ts';
-import { applyTo, TopicState } from './topic-state.ts';
+} from './reading/subscriptions.ts';
+import { applyTo, TopicState } from './reading/topic-state.ts';
+import { Api, type ApiOptions, type CallOptions } from './transport/api.ts';
+import { unlessAborted } from './transport/retry.ts';
+import { type SocketSource, Streams } from './transport/streams.ts';
 
 // biome-ignore lint/performance/noBarrelFile: this file is the package's entry, and users need the class to tell errors apart.
 export { type ErrorCode, GrapevineError } from './client-error.ts';
-export type { TokenSource } from './credentials.ts';
-export { JobRejected, RetryLater } from './job.ts';
-export type { OutboxStorage } from './outbox-storage.ts';
+export type { OutboxStorage } from './publishing/outbox-storage.ts';
+export { JobRejected, RetryLater } from './queues/job.ts';
+export type { TokenSource } from './transport/credentials.ts';
 export type {
   Erasure,
   GroupReport,

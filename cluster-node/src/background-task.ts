@@ -1,4 +1,4 @@
-import type { Stoppable } from '@grapevine/shared/lifecycle.ts';
+import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import type { Logger } from 'pino';
 
 export interface BackgroundTaskOptions {

@@ -8,10 +8,10 @@
  */
 import { parseArgs } from 'node:util';
 import { archive as archiveSchema } from '@grapevine/shared/config/archive-schema.ts';
-import { openArchive } from './archive/open-archive.ts';
-import { Problems } from './fsck/problems.ts';
-import { rebuildFolder } from './fsck/rebuild-folder.ts';
 import { fsck } from './fsck.ts';
+import { Problems } from './integrity/fsck/problems.ts';
+import { rebuildFolder } from './integrity/fsck/rebuild-folder.ts';
+import { openArchive } from './storage/archive/open-archive.ts';
 
 try {
   const { values, positionals } = parseArgs({

@@ -10,12 +10,12 @@ import type {
 import type { PublishRequest } from '@grapevine/shared/contracts/publish.ts';
 import type { RepairReport, RepairRequest } from '@grapevine/shared/contracts/repair.ts';
 import type { SignedHead } from '@grapevine/shared/log/head.ts';
-import type { Bodies } from './archive/bodies.ts';
 import type { MessageSchemas } from './message-schemas/message-schemas.ts';
 import type { PublishOutcome, WriteConcern } from './publisher.ts';
-import type { DataDamage } from './store/damage.ts';
-import type { LogStore } from './store/log-store.ts';
-import type { Views } from './views/views.ts';
+import type { Bodies } from './storage/archive/bodies.ts';
+import type { DataDamage } from './storage/store/damage.ts';
+import type { LogStore } from './storage/store/log-store.ts';
+import type { Views } from './storage/views/views.ts';
 
 /** The interface of a running node for the HTTP layer. */
 export interface NodeFacade {

@@ -4,9 +4,9 @@ import type { PublishRequest, PublishResult } from '@grapevine/shared/contracts/
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { requirePublishable } from '@grapevine/shared/log/entry.ts';
 import { hlcFromHex, hlcToHex } from '@grapevine/shared/log/hlc.ts';
-import type { EntryDraft } from './core/entry-draft.ts';
-import type { PublishOrder, ReplicaEffect, ReplicaEvent } from './core/events.ts';
-import type { Views } from './views/views.ts';
+import type { EntryDraft } from './replication/core/entry-draft.ts';
+import type { PublishOrder, ReplicaEffect, ReplicaEvent } from './replication/core/events.ts';
+import type { Views } from './storage/views/views.ts';
 
 type Outcome = Extract<ReplicaEffect, { type: 'settled' | 'rejected' }>;
 

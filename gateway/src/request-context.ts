@@ -5,9 +5,9 @@ import type { ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
 import type { Identity } from '@grapevine/shared/identity/identity.ts';
 import type { ApiKey } from './auth/credentials.ts';
 import type { Credential, StreamWatch, WatchedStream } from './auth/stream-watch.ts';
-import type { CacheVerdict } from './cache-status.ts';
+import type { CacheVerdict } from './cache/cache-status.ts';
 import type { Route } from './routes/route.ts';
-import type { UpstreamResponse } from './upstream-response.ts';
+import type { UpstreamResponse } from './upstreams/upstream-response.ts';
 
 /** What the steps find out about one request. Each step adds its part. */
 export class RequestContext {

@@ -1,23 +1,15 @@
 import { hash } from 'node:crypto';
-import type { Clock } from '@grapevine/shared/clock.ts';
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import { watchCertificateExpiry } from '@grapevine/shared/http/certificate-expiry.ts';
 import { listen } from '@grapevine/shared/http/listen.ts';
 import { type Identity, IdentitySigner } from '@grapevine/shared/identity/identity.ts';
 import type { IdentityKeys } from '@grapevine/shared/identity/identity-keys.ts';
-import type { Stoppable } from '@grapevine/shared/lifecycle.ts';
-import type { Random } from '@grapevine/shared/random.ts';
-import type { Tracing } from '@grapevine/shared/tracing/tracing.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Random } from '@grapevine/shared/ports/random.ts';
+import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
+import type { Tracing } from '@grapevine/shared/telemetry/tracing/tracing.ts';
 import type { Logger } from 'pino';
 import type { Registry } from 'prom-client';
-import { ApiKeyVerifier } from './auth/api-keys.ts';
-import type { OpenCredentials } from './auth/open-credentials.ts';
-import { StreamWatch } from './auth/stream-watch.ts';
-import { TokenVerifier } from './auth/token-verifier.ts';
-import type { NotifyWorkers } from './cache/replication.ts';
-import { ResponseCache } from './cache/response-cache.ts';
-import { createEdgeApp, type EdgeApp } from './edge-app.ts';
-import { createEdgeServer, setRequestTimeouts } from './edge-server.ts';
 import {
   exposeCache,
   exposeCredentials,
@@ -25,17 +17,27 @@ import {
   exposeLoad,
   exposeUpstreams,
   GatewayMetrics,
-} from './gateway-metrics.ts';
-import { Generation, type GenerationParts } from './generation.ts';
-import { Http2Connections } from './http2/http2-connections.ts';
+} from './admin/gateway-metrics.ts';
+import { readinessOf } from './admin/readiness.ts';
+import { ApiKeyVerifier } from './auth/api-keys.ts';
+import type { OpenCredentials } from './auth/open-credentials.ts';
+import { StreamWatch } from './auth/stream-watch.ts';
+import { TokenVerifier } from './auth/token-verifier.ts';
+import type { NotifyWorkers } from './cache/replication.ts';
+import { ResponseCache } from './cache/response-cache.ts';
+import { createEdgeApp, type EdgeApp } from './edge/edge-app.ts';
+import { createEdgeServer, setRequestTimeouts } from './edge/edge-server.ts';
+import { Http2Connections } from './edge/http2/http2-connections.ts';
+import { handleProtocolErrors } from './edge/protocol-errors.ts';
+import { GatewayCertificates } from './edge/tls/gateway-certificates.ts';
+import { handleUpgrades } from './edge/upgrades.ts';
 import { ApiKeyRates } from './limits/api-key-rates.ts';
+import { limitConnections } from './limits/connection-limit.ts';
+import { LoadLimits } from './limits/load-limits.ts';
 import type { OpenPointStore, Rate } from './limits/point-store.ts';
 import { KeyedRateLimiter, type RateStatus } from './limits/rate-limiter.ts';
-import { limitConnections } from './load/connection-limit.ts';
-import { LoadLimits } from './load/load-limits.ts';
-import { handleProtocolErrors } from './protocol-errors.ts';
-import { readinessOf } from './readiness.ts';
-import { RefCountedMap } from './ref-counted.ts';
+import { Generation, type GenerationParts } from './reload/generation.ts';
+import { RefCountedMap } from './reload/ref-counted.ts';
 import type { Route } from './routes/route.ts';
 import { RouteTable } from './routes/route-table.ts';
 import { accessLog } from './steps/access-log.ts';
@@ -57,8 +59,6 @@ import { problemSender } from './steps/send-problem.ts';
 import { shedLoad } from './steps/shed-load.ts';
 import { traceRequest } from './steps/trace-request.ts';
 import { wellFormed } from './steps/well-formed.ts';
-import { GatewayCertificates } from './tls/gateway-certificates.ts';
-import { handleUpgrades } from './upgrades.ts';
 import { Discovery } from './upstreams/discovery.ts';
 import { Forwarder } from './upstreams/forwarder.ts';
 import { UpstreamFleet } from './upstreams/upstream-fleet.ts';

@@ -1,23 +1,26 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { localBodies } from '@grapevine/cluster-node/archive/bodies.ts';
 import { ClusterNode } from '@grapevine/cluster-node/cluster-node.ts';
-import { AheadVerifier } from '@grapevine/cluster-node/crypto/ahead-verifier.ts';
-import { generateOriginKey, signerFromKey } from '@grapevine/cluster-node/crypto/ed25519.ts';
-import { nodeTreeHash } from '@grapevine/cluster-node/crypto/node-tree-hash.ts';
-import { createRepairs, createScrubber } from '@grapevine/cluster-node/damage/scrubber.fixture.ts';
-import { idleForkWatch } from '@grapevine/cluster-node/forks/fork-watch.fixture.ts';
-import type { SegmentSource } from '@grapevine/cluster-node/http/catch-up-stream.ts';
-import { type MessageListener, SealedTransport } from '@grapevine/cluster-node/transport/sealed-transport.ts';
-import { openUdpTransport, type UdpTransport } from '@grapevine/cluster-node/transport/udp-transport.ts';
-import { MemoryLogStore } from '@grapevine/cluster-node/views/memory-log-store.fixture.ts';
-import { keyRingOf } from '@grapevine/cluster-node/wire/key-ring.fixture.ts';
-import type { KeyRing } from '@grapevine/cluster-node/wire/key-ring.ts';
-import type { Address } from '@grapevine/cluster-node/wire/messages.ts';
-import { Opener, Sealer } from '@grapevine/cluster-node/wire/seal.ts';
-import { spokenVersions } from '@grapevine/cluster-node/wire/version.ts';
-import { systemClock } from '@grapevine/shared/clock.ts';
-import { createLogger } from '@grapevine/shared/logging.ts';
-import { systemRandom } from '@grapevine/shared/random.ts';
+import { createRepairs, createScrubber } from '@grapevine/cluster-node/integrity/damage/scrubber.fixture.ts';
+import { idleForkWatch } from '@grapevine/cluster-node/integrity/forks/fork-watch.fixture.ts';
+import { AheadVerifier } from '@grapevine/cluster-node/replication/crypto/ahead-verifier.ts';
+import { generateOriginKey, signerFromKey } from '@grapevine/cluster-node/replication/crypto/ed25519.ts';
+import { nodeTreeHash } from '@grapevine/cluster-node/replication/crypto/node-tree-hash.ts';
+import type { SegmentSource } from '@grapevine/cluster-node/replication/peers/catch-up-stream.ts';
+import {
+  type MessageListener,
+  SealedTransport,
+} from '@grapevine/cluster-node/replication/transport/sealed-transport.ts';
+import { openUdpTransport, type UdpTransport } from '@grapevine/cluster-node/replication/transport/udp-transport.ts';
+import { keyRingOf } from '@grapevine/cluster-node/replication/wire/key-ring.fixture.ts';
+import type { KeyRing } from '@grapevine/cluster-node/replication/wire/key-ring.ts';
+import type { Address } from '@grapevine/cluster-node/replication/wire/messages.ts';
+import { Opener, Sealer } from '@grapevine/cluster-node/replication/wire/seal.ts';
+import { spokenVersions } from '@grapevine/cluster-node/replication/wire/version.ts';
+import { localBodies } from '@grapevine/cluster-node/storage/archive/bodies.ts';
+import { MemoryLogStore } from '@grapevine/cluster-node/storage/views/memory-log-store.fixture.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import { systemRandom } from '@grapevine/shared/ports/random.ts';
+import { createLogger } from '@grapevine/shared/telemetry/logging.ts';
 import type { Received, Swarm } from './gossip-worker.ts';
 
 /** The default of the configuration. */

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parentPort, workerData } from 'node:worker_threads';
-import { defaultDatagramBytes } from '@grapevine/cluster-node/transport/default-datagram-bytes.ts';
+import { defaultDatagramBytes } from '@grapevine/cluster-node/replication/transport/default-datagram-bytes.ts';
 import { GrapevineSwarm } from './gossip-grapevine.ts';
 import { GossipsubSwarm } from './gossip-libp2p.ts';
 

@@ -1,9 +1,9 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { systemClock } from '@grapevine/shared/clock.ts';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { Pool } from 'undici';
 import { NodeFamily } from '../e2e/node-process.ts';
 import { freeBasePort } from '../fixtures/free-base-port.ts';

@@ -1,7 +1,7 @@
 /** Runs one contender of the tree benchmark once, in a separate process: `tree-build.ts WAY LEAVES`. Sends its CPU time in milliseconds. */
 import { createHash, hash } from 'node:crypto';
 import process from 'node:process';
-import { nodeTreeHash } from '@grapevine/cluster-node/crypto/node-tree-hash.ts';
+import { nodeTreeHash } from '@grapevine/cluster-node/replication/crypto/node-tree-hash.ts';
 import { Frontier } from '@grapevine/shared/merkle/frontier.ts';
 import { TileWriter } from '@grapevine/shared/merkle/tiles.ts';
 import { hashLength } from '@grapevine/shared/merkle/tree-hash.ts';

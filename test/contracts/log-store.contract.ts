@@ -1,8 +1,8 @@
 /** Tests of `LogStore` and its `Views` for every storage engine (invariants D1 to D3 of log-store.ts). */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { nodeTreeHash } from '@grapevine/cluster-node/crypto/node-tree-hash.ts';
-import type { CheckedSegment } from '@grapevine/cluster-node/store/log-store.ts';
+import { nodeTreeHash } from '@grapevine/cluster-node/replication/crypto/node-tree-hash.ts';
+import type { CheckedSegment } from '@grapevine/cluster-node/storage/store/log-store.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { toHex } from '@grapevine/shared/log/bytes.ts';
 import type { SignedHead } from '@grapevine/shared/log/head.ts';

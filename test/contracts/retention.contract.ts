@@ -1,19 +1,19 @@
 /** Tests of retention for every storage engine. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { nodeTreeHash } from '@grapevine/cluster-node/crypto/node-tree-hash.ts';
-import { Retention } from '@grapevine/cluster-node/retention/retention.ts';
-import { RetentionRules } from '@grapevine/cluster-node/retention/rules.ts';
-import type { CheckedSegment, LogStore } from '@grapevine/cluster-node/store/log-store.ts';
-import { MemoryLogStore } from '@grapevine/cluster-node/views/memory-log-store.fixture.ts';
-import { checkSegmentContent, decodeSegment } from '@grapevine/cluster-node/wire/segment.ts';
-import { ManualClock } from '@grapevine/shared/clock.ts';
+import { nodeTreeHash } from '@grapevine/cluster-node/replication/crypto/node-tree-hash.ts';
+import { checkSegmentContent, decodeSegment } from '@grapevine/cluster-node/replication/wire/segment.ts';
+import { Retention } from '@grapevine/cluster-node/storage/retention/retention.ts';
+import { RetentionRules } from '@grapevine/cluster-node/storage/retention/rules.ts';
+import type { CheckedSegment, LogStore } from '@grapevine/cluster-node/storage/store/log-store.ts';
+import { MemoryLogStore } from '@grapevine/cluster-node/storage/views/memory-log-store.fixture.ts';
 import type { RetentionRule } from '@grapevine/shared/config/schema.ts';
 import { toHex } from '@grapevine/shared/log/bytes.ts';
 import { packHlc } from '@grapevine/shared/log/hlc.ts';
-import { createLogger } from '@grapevine/shared/logging.ts';
 import { inclusionProof, rootAt } from '@grapevine/shared/merkle/tree-reader.ts';
 import { verifyInclusion } from '@grapevine/shared/merkle/verify.ts';
+import { ManualClock } from '@grapevine/shared/ports/clock.ts';
+import { createLogger } from '@grapevine/shared/telemetry/logging.ts';
 import fc from 'fast-check';
 import { OriginLog, type TestMessage } from '../fixtures/origin-log.ts';
 import { type StoreTest, type StoreUnderTest, useStore } from './store-under-test.ts';

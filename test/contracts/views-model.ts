@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
-import type { CheckedSegment } from '@grapevine/cluster-node/store/log-store.ts';
-import type { MessageFilter } from '@grapevine/cluster-node/views/message-filter.ts';
-import { type ReadableViews, readableViews } from '@grapevine/cluster-node/views/readable-views.ts';
-import type { StoredEntry } from '@grapevine/cluster-node/views/stored-entry.ts';
-import type { Page, PageQuery, Views } from '@grapevine/cluster-node/views/views.ts';
-import type { LocalEntry } from '@grapevine/cluster-node/wire/archived-record.ts';
+import type { LocalEntry } from '@grapevine/cluster-node/replication/wire/archived-record.ts';
+import type { CheckedSegment } from '@grapevine/cluster-node/storage/store/log-store.ts';
+import type { MessageFilter } from '@grapevine/cluster-node/storage/views/message-filter.ts';
+import { type ReadableViews, readableViews } from '@grapevine/cluster-node/storage/views/readable-views.ts';
+import type { StoredEntry } from '@grapevine/cluster-node/storage/views/stored-entry.ts';
+import type { Page, PageQuery, Views } from '@grapevine/cluster-node/storage/views/views.ts';
 import type { TopicPosition } from '@grapevine/shared/contracts/cursor.ts';
 import { everyTopic, TopicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import { toHex } from '@grapevine/shared/log/bytes.ts';

@@ -1,7 +1,6 @@
 /** The nodes' internal API: the state of each single replica, while the public APIs would use any of them. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { systemClock } from '@grapevine/shared/clock.ts';
 import { parseEventStream } from '@grapevine/shared/cluster-client/event-stream.ts';
 import { encodeCursor } from '@grapevine/shared/contracts/cursor.ts';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
@@ -25,6 +24,7 @@ import {
   publishResponseSchema,
 } from '@grapevine/shared/contracts/publish.ts';
 import { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { z } from 'zod';
 import { readIdentityKey } from '../fixtures/key-files.ts';
 import { until } from '../fixtures/until.ts';

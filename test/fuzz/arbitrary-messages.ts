@@ -1,5 +1,5 @@
 /** fast-check arbitraries for every message that a node may send. */
-import { splitSegment } from '@grapevine/cluster-node/wire/fragments.ts';
+import { splitSegment } from '@grapevine/cluster-node/replication/wire/fragments.ts';
 import {
   type Address,
   everyOrigin,
@@ -8,8 +8,8 @@ import {
   type OriginSize,
   type PartialSegment,
   type Piece,
-} from '@grapevine/cluster-node/wire/messages.ts';
-import { encodeSegment } from '@grapevine/cluster-node/wire/segment.ts';
+} from '@grapevine/cluster-node/replication/wire/messages.ts';
+import { encodeSegment } from '@grapevine/cluster-node/replication/wire/segment.ts';
 import { encodeEntry } from '@grapevine/shared/log/entry.ts';
 import fc from 'fast-check';
 

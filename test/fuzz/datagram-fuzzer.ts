@@ -1,14 +1,14 @@
 /** Creates hostile datagrams and checks how the receiving code handles them. The same seed gives the same sequence. */
 import assert from 'node:assert/strict';
-import { CleartextSealer } from '@grapevine/cluster-node/wire/cleartext.ts';
-import { decodeMessage, encodeMessage } from '@grapevine/cluster-node/wire/codec.ts';
-import { Reassembly } from '@grapevine/cluster-node/wire/fragments.ts';
-import { keyRingOf } from '@grapevine/cluster-node/wire/key-ring.fixture.ts';
-import type { NodeMessage } from '@grapevine/cluster-node/wire/messages.ts';
-import { Opener, Sealer } from '@grapevine/cluster-node/wire/seal.ts';
-import { checkSegmentContent, decodeSegment } from '@grapevine/cluster-node/wire/segment.ts';
+import { CleartextSealer } from '@grapevine/cluster-node/replication/wire/cleartext.ts';
+import { decodeMessage, encodeMessage } from '@grapevine/cluster-node/replication/wire/codec.ts';
+import { Reassembly } from '@grapevine/cluster-node/replication/wire/fragments.ts';
+import { keyRingOf } from '@grapevine/cluster-node/replication/wire/key-ring.fixture.ts';
+import type { NodeMessage } from '@grapevine/cluster-node/replication/wire/messages.ts';
+import { Opener, Sealer } from '@grapevine/cluster-node/replication/wire/seal.ts';
+import { checkSegmentContent, decodeSegment } from '@grapevine/cluster-node/replication/wire/segment.ts';
 import { DecodeError } from '@grapevine/shared/log/decode-error.ts';
-import { SeededRandom } from '@grapevine/shared/random.ts';
+import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import fc from 'fast-check';
 import { messages } from './arbitrary-messages.ts';
 import { Mutator } from './mutator.ts';

@@ -1,21 +1,21 @@
 /** Passes damaged bytes to every decoder of unsealed data: requests from clients, streams from peers and files on disk. */
 import assert from 'node:assert/strict';
+import { decodeSegment, encodeSegment } from '@grapevine/cluster-node/replication/wire/segment.ts';
+import { encodeFrames, FrameDecoder } from '@grapevine/cluster-node/replication/wire/segment-frames.ts';
 import {
   blockBytes,
   paddedLength,
   recordHeaderBytes,
   recordsIn,
   sealRecord,
-} from '@grapevine/cluster-node/store/journal-format.ts';
-import { decodeSegment, encodeSegment } from '@grapevine/cluster-node/wire/segment.ts';
-import { encodeFrames, FrameDecoder } from '@grapevine/cluster-node/wire/segment-frames.ts';
+} from '@grapevine/cluster-node/storage/store/journal-format.ts';
 import { decodeToken, encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
 import { decodeCursor, encodeCursor } from '@grapevine/shared/contracts/cursor.ts';
 import { decodeWatermarks, encodeWatermarks, logKey } from '@grapevine/shared/contracts/watermarks.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { DecodeError } from '@grapevine/shared/log/decode-error.ts';
 import { decodeEntry, encodeEntry } from '@grapevine/shared/log/entry.ts';
-import { SeededRandom } from '@grapevine/shared/random.ts';
+import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import fc from 'fast-check';
 import { segments } from './arbitrary-messages.ts';
 import { Mutator } from './mutator.ts';

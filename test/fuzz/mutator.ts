@@ -1,4 +1,4 @@
-import type { Random } from '@grapevine/shared/random.ts';
+import type { Random } from '@grapevine/shared/ports/random.ts';
 
 /** Damages bytes, and changes lengths, counts and boundary values more often than chance would. */
 export class Mutator {

@@ -6,11 +6,13 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { nodeTreeHash } from '@grapevine/cluster-node/crypto/node-tree-hash.ts';
-import { noteFork } from '@grapevine/cluster-node/forks/fork-log.ts';
-import { restartProgress, writeAgeCursor, writeCut } from '@grapevine/cluster-node/retention/progress.ts';
-import { encodeStoredSegment } from '@grapevine/cluster-node/store/archived-segment.ts';
-import { changesLength, decodeChanges, encodeChanges } from '@grapevine/cluster-node/store/changes.ts';
+import { noteFork } from '@grapevine/cluster-node/integrity/forks/fork-log.ts';
+import { nodeTreeHash } from '@grapevine/cluster-node/replication/crypto/node-tree-hash.ts';
+import { withoutBody } from '@grapevine/cluster-node/replication/wire/archived-record.ts';
+import { decodeSegment } from '@grapevine/cluster-node/replication/wire/segment.ts';
+import { restartProgress, writeAgeCursor, writeCut } from '@grapevine/cluster-node/storage/retention/progress.ts';
+import { encodeStoredSegment } from '@grapevine/cluster-node/storage/store/archived-segment.ts';
+import { changesLength, decodeChanges, encodeChanges } from '@grapevine/cluster-node/storage/store/changes.ts';
 import {
   emptyFile,
   idBytes,
@@ -18,16 +20,14 @@ import {
   recordHeaderBytes,
   saltBytes,
   sealRecord,
-} from '@grapevine/cluster-node/store/journal-format.ts';
-import { positionChange } from '@grapevine/cluster-node/store/journal-position.ts';
-import { type Change, tables } from '@grapevine/cluster-node/store/key-value.ts';
-import { everything } from '@grapevine/cluster-node/store/keys.ts';
-import type { CheckedSegment } from '@grapevine/cluster-node/store/log-store.ts';
-import { putQuarantined } from '@grapevine/cluster-node/store/quarantine.ts';
-import { MemoryLogStore } from '@grapevine/cluster-node/views/memory-log-store.fixture.ts';
-import { allRecords } from '@grapevine/cluster-node/views/state-records.ts';
-import { withoutBody } from '@grapevine/cluster-node/wire/archived-record.ts';
-import { decodeSegment } from '@grapevine/cluster-node/wire/segment.ts';
+} from '@grapevine/cluster-node/storage/store/journal-format.ts';
+import { positionChange } from '@grapevine/cluster-node/storage/store/journal-position.ts';
+import { type Change, tables } from '@grapevine/cluster-node/storage/store/key-value.ts';
+import { everything } from '@grapevine/cluster-node/storage/store/keys.ts';
+import type { CheckedSegment } from '@grapevine/cluster-node/storage/store/log-store.ts';
+import { putQuarantined } from '@grapevine/cluster-node/storage/store/quarantine.ts';
+import { MemoryLogStore } from '@grapevine/cluster-node/storage/views/memory-log-store.fixture.ts';
+import { allRecords } from '@grapevine/cluster-node/storage/views/state-records.ts';
 import type { Fork } from '@grapevine/shared/contracts/node-api.ts';
 import { toHex } from '@grapevine/shared/log/bytes.ts';
 import { z } from 'zod';

@@ -5,8 +5,8 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { describe, it } from 'node:test';
-import { decodeRecord, encodeRecord } from '@grapevine/cluster-node/queues/record-bytes.ts';
-import { noReplay, type QueueRecord } from '@grapevine/cluster-node/queues/records.ts';
+import { decodeRecord, encodeRecord } from '@grapevine/cluster-node/queues/core/record-bytes.ts';
+import { noReplay, type QueueRecord } from '@grapevine/cluster-node/queues/core/records.ts';
 
 const a = 'aa'.repeat(16);
 const b = 'bb'.repeat(16);

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Random } from '@grapevine/shared/random.ts';
+import type { Random } from '@grapevine/shared/ports/random.ts';
 import { fairWeather, type ProxyNetwork, storm } from '../e2e/chaos/proxy-network.ts';
 import type { Cluster } from '../e2e/cluster.ts';
 

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { test } from 'node:test';
-import { SeededRandom } from '@grapevine/shared/random.ts';
+import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { checkMessages } from './check-cluster.ts';
 import { closedLoop } from './closed-loop.ts';
 import type { Exchange, Outcome } from './exchange.ts';

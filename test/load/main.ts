@@ -2,8 +2,8 @@
 import { access, constants, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import process from 'node:process';
-import { makeFolder } from '@grapevine/shared/make-folder.ts';
-import { systemRandom } from '@grapevine/shared/random.ts';
+import { makeFolder } from '@grapevine/shared/files/make-folder.ts';
+import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import { ProgressLine } from '../sim/command/progress.ts';
 import { help, type LoadOptions, readOptions } from './options.ts';
 import { reportPage } from './report/report-page.ts';

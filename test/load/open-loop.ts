@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Random } from '@grapevine/shared/random.ts';
+import type { Random } from '@grapevine/shared/ports/random.ts';
 import { Pool } from 'undici';
 import { type Exchange, type Generator, judged, responseTimeoutMs } from './exchange.ts';
 

@@ -1,6 +1,6 @@
 import { createHistogram } from 'node:perf_hooks';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Random } from '@grapevine/shared/random.ts';
+import type { Random } from '@grapevine/shared/ports/random.ts';
 import { request, WebClient } from '../e2e/clients.ts';
 import { thisMachine } from '../report/machine.ts';
 import { type Check, checkMessages, checkRoots, countNodes } from './check-cluster.ts';

@@ -1,5 +1,5 @@
-import { systemRandom } from '@grapevine/shared/random.ts';
-import { readClusterFile } from '../../cli/src/cluster-file.ts';
+import { systemRandom } from '@grapevine/shared/ports/random.ts';
+import { readClusterFile } from '../../cli/src/files/cluster-file.ts';
 import { ProxyNetwork } from '../e2e/chaos/proxy-network.ts';
 import { type Cluster, startCluster, stopCluster } from '../e2e/cluster.ts';
 import { freeBasePort } from '../fixtures/free-base-port.ts';

@@ -1,4 +1,4 @@
-import type { Random } from '@grapevine/shared/random.ts';
+import type { Random } from '@grapevine/shared/ports/random.ts';
 import { z } from 'zod';
 import type { Exchange } from './exchange.ts';
 import { bodyOf, type Published } from './published.ts';

@@ -1,4 +1,4 @@
-import type { Random } from '@grapevine/shared/random.ts';
+import type { Random } from '@grapevine/shared/ports/random.ts';
 
 /** How the network treats datagrams; shares are from 0 to 1, times are milliseconds. */
 export interface NetworkWeather {

@@ -1,4 +1,4 @@
-import type { Now } from '@grapevine/cluster-node/core/ports.ts';
+import type { Now } from '@grapevine/cluster-node/replication/core/ports.ts';
 
 /** The wall clocks' time when a simulation begins. */
 const startWallMs = 1_700_000_000_000;

@@ -1,11 +1,11 @@
-import { nodeTreeHash } from '@grapevine/cluster-node/crypto/node-tree-hash.ts';
-import { Eraser } from '@grapevine/cluster-node/retention/eraser.ts';
-import { Retention } from '@grapevine/cluster-node/retention/retention.ts';
-import { RetentionRules } from '@grapevine/cluster-node/retention/rules.ts';
-import type { LogStore } from '@grapevine/cluster-node/store/log-store.ts';
-import type { IndexedLogStore } from '@grapevine/cluster-node/views/indexed-log-store.ts';
-import type { Clock } from '@grapevine/shared/clock.ts';
-import { createLogger } from '@grapevine/shared/logging.ts';
+import { nodeTreeHash } from '@grapevine/cluster-node/replication/crypto/node-tree-hash.ts';
+import { Eraser } from '@grapevine/cluster-node/storage/retention/eraser.ts';
+import { Retention } from '@grapevine/cluster-node/storage/retention/retention.ts';
+import { RetentionRules } from '@grapevine/cluster-node/storage/retention/rules.ts';
+import type { LogStore } from '@grapevine/cluster-node/storage/store/log-store.ts';
+import type { IndexedLogStore } from '@grapevine/cluster-node/storage/views/indexed-log-store.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import { createLogger } from '@grapevine/shared/telemetry/logging.ts';
 import type { Settings } from './plan/plan.ts';
 
 /** The topics whose messages expire, in plans with retention. */

@@ -1,9 +1,9 @@
-import type { ReplicaEffect } from '@grapevine/cluster-node/core/events.ts';
-import type { Replica } from '@grapevine/cluster-node/core/replica.ts';
-import { isCopy } from '@grapevine/cluster-node/data-folder/database-identity.ts';
-import type { NodeMessage } from '@grapevine/cluster-node/wire/messages.ts';
+import type { ReplicaEffect } from '@grapevine/cluster-node/replication/core/events.ts';
+import type { Replica } from '@grapevine/cluster-node/replication/core/replica.ts';
+import type { NodeMessage } from '@grapevine/cluster-node/replication/wire/messages.ts';
+import { isCopy } from '@grapevine/cluster-node/storage/data-folder/database-identity.ts';
 import type { HeadSigner } from '@grapevine/shared/log/head.ts';
-import type { Random } from '@grapevine/shared/random.ts';
+import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { Watcher } from './check/watcher.ts';
 import { type DiskEnvironment, DiskTiming } from './disk/disk-timing.ts';
 import type { DiskSchedule, NodeDisk } from './disk/node-disk.ts';

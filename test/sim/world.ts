@@ -1,5 +1,5 @@
-import type { ReplicaEffect } from '@grapevine/cluster-node/core/events.ts';
-import { type Random, SeededRandom } from '@grapevine/shared/random.ts';
+import type { ReplicaEffect } from '@grapevine/cluster-node/replication/core/events.ts';
+import { type Random, SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { Checker } from './check/checker.ts';
 import { Clients } from './check/clients.ts';
 import { SituationCounts } from './check/situations.ts';

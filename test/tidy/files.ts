@@ -37,7 +37,7 @@ export function checkDeadFiles(tree: SourceTree): string[] {
  */
 function isStarted(path: string, tree: SourceTree): boolean {
   const name = path.split('/').at(-1) ?? path;
-  if (/^main\.tsx?$/.test(name)) return true;
+  if (/^main\.tsx?$|^(bridge|webhooks)-main\.ts$/.test(name)) return true;
   return [...tree.values()].some((other) => {
     const imports = other.imports.filter(({ specifier }) => specifier.endsWith(`/${name}`)).length;
     return other.path !== path && other.text.split(`/${name}`).length - 1 > imports;

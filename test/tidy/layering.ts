@@ -2,8 +2,7 @@ import { isProduct, type SourceFile, type SourceTree, workspaceOf } from './sour
 
 /** The workspaces that the code of each workspace may import. Services share only what is in `shared`. */
 const allowed: Readonly<Record<string, readonly string[]>> = {
-  // Services that are clients of the gateway share their use of the client library.
-  shared: ['shared', 'client'],
+  shared: ['shared'],
   // Applications load it: it has no dependencies at all.
   client: ['client'],
   'cluster-node': ['cluster-node', 'shared'],
@@ -13,30 +12,18 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   'bff-service': ['bff-service', 'shared'],
   gateway: ['gateway', 'shared'],
   // Applications of the client library that come with the product.
-  webhooks: ['webhooks', 'client', 'shared'],
-  bridge: ['bridge', 'client', 'shared'],
+  connectors: ['connectors', 'client', 'shared'],
   cli: ['cli', 'client', 'shared'],
-  // Runs the command line and all services in one process.
-  single: [
-    'single',
-    'cli',
-    'cluster-node',
-    'bff-web',
-    'bff-mobile',
-    'bff-service',
-    'gateway',
-    'webhooks',
-    'bridge',
-    'shared',
-  ],
 };
+/** Runs the command line and all services in one process. */
+const singleProcess = 'cli/src/single-main.ts';
 
 /** The code of a workspace imports only the workspaces that `allowed` names. */
 export function checkLayering(tree: SourceTree): string[] {
   const problems: string[] = [];
   for (const file of tree.values()) {
     const workspace = workspaceOf(file.path);
-    if (!isProduct(file.path)) continue;
+    if (!isProduct(file.path) || file.path === singleProcess) continue;
     for (const { specifier, line, target } of file.imports) {
       if (target === undefined) continue;
       const other = workspaceOf(target);
@@ -64,19 +51,22 @@ const browserCode: readonly PortableFolder[] = [
 
 /** Code that behaves the same in a simulator, in a browser and in a node. */
 const cores: readonly PortableFolder[] = [
-  { folder: 'cluster-node/src/core/', modules: [] },
-  { folder: 'cluster-node/src/queues/', modules: [] },
-  { folder: 'cluster-node/src/wire/', modules: ['node:crypto'] },
+  { folder: 'cluster-node/src/replication/core/', modules: [] },
+  { folder: 'cluster-node/src/queues/core/', modules: [] },
+  { folder: 'cluster-node/src/replication/wire/', modules: ['node:crypto'] },
   { folder: 'shared/src/merkle/', modules: [] },
   { folder: 'shared/src/log/', modules: [] },
   { folder: 'shared/src/verifier/', modules: [] },
 ];
 
 const bannedInCores: readonly { readonly pattern: RegExp; readonly instead: string }[] = [
-  { pattern: /\bDate\.now\b|\bnew Date\(\)|\bperformance\.\w/, instead: 'use the Clock port (shared/src/clock.ts)' },
+  {
+    pattern: /\bDate\.now\b|\bnew Date\(\)|\bperformance\.\w/,
+    instead: 'use the Clock port (shared/src/ports/clock.ts)',
+  },
   {
     pattern: /\bMath\.random\b|\bgetRandomValues\b|\brandom(Bytes|UUID|Int|Fill)\b/,
-    instead: 'use the Random port (shared/src/random.ts)',
+    instead: 'use the Random port (shared/src/ports/random.ts)',
   },
   {
     pattern: /\bset(Timeout|Interval|Immediate)\b|\bqueueMicrotask\b/,

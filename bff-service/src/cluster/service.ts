@@ -8,7 +8,7 @@ import {
 import type { MemberState as MemberStateName } from '@grapevine/shared/contracts/node-api.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { type Cluster, MemberState, PairState, Verdict } from '../generated/grapevine/v1/cluster_pb.ts';
-import { callerOf } from '../rpc-call.ts';
+import { callerOf } from '../rpc/rpc-call.ts';
 
 const verdicts: Readonly<Record<ConsistencyVerdict, Verdict>> = {
   equal: Verdict.EQUAL,

@@ -12,8 +12,8 @@ import { parseInput } from '@grapevine/shared/http/parse.ts';
 import { z } from 'zod';
 import type { MessagesListRequest, MessagesListResponseSchema } from '../generated/grapevine/v1/messages_pb.ts';
 import { given } from '../given.ts';
-import { countThatFits } from '../response-size.ts';
-import { callerOf } from '../rpc-call.ts';
+import { countThatFits } from '../rpc/response-size.ts';
+import { callerOf } from '../rpc/rpc-call.ts';
 import { messageView } from './message-fields.ts';
 
 /** `before` with this value starts at the newest message. Cursors have at least 40 characters, so none is equal to it. */

@@ -5,8 +5,8 @@ import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { catalogue, type ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
 import { GrapevineError, toGrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { PublishStreamRequest, PublishStreamResponseSchema } from '../generated/grapevine/v1/messages_pb.ts';
-import { ReadAhead } from '../read-ahead.ts';
-import { errorDetail } from '../rpc-errors.ts';
+import { ReadAhead } from '../rpc/read-ahead.ts';
+import { errorDetail } from '../rpc/rpc-errors.ts';
 import { type Publication, publishedView, readPublication } from './publish.ts';
 import type { StreamPorts } from './stream-ports.ts';
 

@@ -3,7 +3,7 @@ import { hashSchema } from '@grapevine/shared/contracts/identifiers.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { parseInput } from '@grapevine/shared/http/parse.ts';
 import type { Messages } from '../generated/grapevine/v1/messages_pb.ts';
-import { callerOf, cutterOf } from '../rpc-call.ts';
+import { callerOf, cutterOf } from '../rpc/rpc-call.ts';
 import { listMessages, readToken } from './list.ts';
 import { messageView } from './message-fields.ts';
 import { publish } from './publish.ts';

@@ -1,6 +1,6 @@
-import type { Clock } from '@grapevine/shared/clock.ts';
 import type { ClusterClient } from '@grapevine/shared/cluster-client/cluster-client.ts';
-import type { Random } from '@grapevine/shared/random.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Random } from '@grapevine/shared/ports/random.ts';
 
 /** Dependencies of calls that last. */
 export interface StreamPorts {

@@ -1,8 +1,8 @@
 import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
+import { withReadTimeout } from '@grapevine/shared/cluster-client/read-timeout.ts';
 import type { Message } from '@grapevine/shared/contracts/message.ts';
 import { requireTopicName } from '@grapevine/shared/contracts/topic-name.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { withReadTimeout } from '@grapevine/shared/read-timeout.ts';
 import type { SubscribeRequest, SubscribeResponse } from '../generated/grapevine/v1/messages_pb.ts';
 import { readToken } from './list.ts';
 import { messageView } from './message-fields.ts';

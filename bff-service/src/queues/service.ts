@@ -15,7 +15,7 @@ import { z } from 'zod';
 import type { GroupSchema, InspectResponseSchema, Queues } from '../generated/grapevine/v1/queues_pb.ts';
 import { given } from '../given.ts';
 import type { StreamPorts } from '../messages/stream-ports.ts';
-import { callerOf } from '../rpc-call.ts';
+import { callerOf } from '../rpc/rpc-call.ts';
 import { groupOf, jobView, resultView, settlementsOf } from './jobs.ts';
 import { waitForJobs } from './wait-for-jobs.ts';
 import { work } from './work.ts';

@@ -5,7 +5,7 @@ import type { Job } from '@grapevine/shared/contracts/queue-api.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { WorkRequest, WorkResponseSchema } from '../generated/grapevine/v1/queues_pb.ts';
 import type { StreamPorts } from '../messages/stream-ports.ts';
-import { ReadAhead } from '../read-ahead.ts';
+import { ReadAhead } from '../rpc/read-ahead.ts';
 import { handBack } from './hand-back.ts';
 import { groupOf, jobView, resultView, settlementsOf } from './jobs.ts';
 import { waitForJobs } from './wait-for-jobs.ts';

@@ -1,5 +1,5 @@
-import type { Clock } from '@grapevine/shared/clock.ts';
 import { directFetch } from '@grapevine/shared/http/direct-fetch.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { Exposition, type ProcessScrape } from './exposition.ts';
 import { type ServiceReport, servicesIn } from './service-list.ts';
 

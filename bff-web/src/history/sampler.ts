@@ -1,4 +1,3 @@
-import type { Clock } from '@grapevine/shared/clock.ts';
 import type { ClusterClient } from '@grapevine/shared/cluster-client/cluster-client.ts';
 import {
   type ConsistencyVerdict,
@@ -7,7 +6,8 @@ import {
 } from '@grapevine/shared/cluster-client/consistency-report.ts';
 import { pause } from '@grapevine/shared/cluster-client/pause.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
-import type { Stoppable } from '@grapevine/shared/lifecycle.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import { Exposition, type ProcessScrape } from './exposition.ts';
 import { type FigureRing, sampleMs } from './figures.ts';
 import { gatewayFigures } from './gateway-figures.ts';

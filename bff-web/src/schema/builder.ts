@@ -1,7 +1,7 @@
 import type { Scope } from '@grapevine/shared/identity/scopes.ts';
 import SchemaBuilder from '@pothos/core';
 import RelayPlugin from '@pothos/plugin-relay';
-import type { GraphContext } from '../graph-context.ts';
+import type { GraphContext } from '../graphql/graph-context.ts';
 
 /** Extensions of a field, which are checked before execution. */
 export interface FieldRules {

@@ -1,9 +1,9 @@
-import { systemClock } from '@grapevine/shared/clock.ts';
 import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
 import { type ConsistencyReport, consistencyReport } from '@grapevine/shared/cluster-client/consistency-report.ts';
 import { pause } from '@grapevine/shared/cluster-client/pause.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
-import type { GraphContext } from '../graph-context.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import type { GraphContext } from '../graphql/graph-context.ts';
 import { builder, type FieldRules } from './builder.ts';
 import { ComparisonType } from './comparison.ts';
 import { ClusterNodeType, ConsistencyReportType } from './consistency.ts';

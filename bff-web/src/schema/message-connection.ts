@@ -4,7 +4,7 @@ import type { MessagesResponse } from '@grapevine/shared/contracts/node-api.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { pageCursors } from '@grapevine/shared/contracts/page-cursors.ts';
 import { requireTopicName } from '@grapevine/shared/contracts/topic-name.ts';
-import type { GraphContext } from '../graph-context.ts';
+import type { GraphContext } from '../graphql/graph-context.ts';
 import { builder, type FieldRules } from './builder.ts';
 import { MessageType } from './message.ts';
 import { filterArguments, filterCosts } from './message-filter.ts';

@@ -8,7 +8,7 @@ import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { topicPatternSchema } from '@grapevine/shared/contracts/topic-pattern.ts';
 import { parseInput } from '@grapevine/shared/http/parse.ts';
 import { hlcHexMs } from '@grapevine/shared/log/hlc.ts';
-import type { GraphContext } from '../graph-context.ts';
+import type { GraphContext } from '../graphql/graph-context.ts';
 import { builder, type FieldRules } from './builder.ts';
 
 const patternDescription = 'A topic name, or a prefix followed by *.';

@@ -12,8 +12,8 @@ import type { Identity } from '@grapevine/shared/identity/identity.ts';
 import { topicScopes } from '@grapevine/shared/identity/scopes.ts';
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import { z } from 'zod';
-import type { GraphContext } from '../graph-context.ts';
-import { createLoaders, type Loaders } from '../loaders.ts';
+import type { GraphContext } from '../graphql/graph-context.ts';
+import { createLoaders, type Loaders } from '../graphql/loaders.ts';
 import { builder, type FieldRules } from './builder.ts';
 import { draftFields, MessageType } from './message.ts';
 

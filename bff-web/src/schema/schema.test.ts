@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { scopes } from '@grapevine/shared/identity/scopes.ts';
 import { isObjectType, parse, print, printSchema, validate } from 'graphql';
-import { examples } from '../graphiql.ts';
+import { examples } from '../http/graphiql.ts';
 import { schema } from './schema.ts';
 
 test('the schema is equal to schema.graphql, on which clients depend', () => {

@@ -1,11 +1,11 @@
-import { systemClock } from '@grapevine/shared/clock.ts';
 import { type ApiKeyEntry, apiKeyFileSchema, makeApiKey } from '@grapevine/shared/identity/api-key.ts';
-import { systemRandom } from '@grapevine/shared/random.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import { type Command, InvalidArgumentError } from 'commander';
+import { addDataDirOption, type DataDirOptions, dataDirOf } from '../calls/target.ts';
 import type { Context } from '../context.ts';
-import { addApiKeyEntry } from '../key-files.ts';
+import { addApiKeyEntry } from '../files/key-files.ts';
 import { apiKeysFile } from '../supervisor/plan.ts';
-import { addDataDirOption, type DataDirOptions, dataDirOf } from '../target.ts';
 import { parseDuration } from '../terminal/duration.ts';
 import { addPrincipalOptions, type PrincipalOptions } from '../tokens/principal-options.ts';
 

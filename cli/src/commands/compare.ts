@@ -1,10 +1,10 @@
 import { comparisonSchema, originComparisonSchema } from '@grapevine/shared/contracts/node-api.ts';
 import type { Command } from 'commander';
 import { z } from 'zod';
+import { gatewayFor } from '../calls/gateway-client.ts';
+import { addTargetOptions, type TargetOptions } from '../calls/target.ts';
 import type { Context } from '../context.ts';
 import { exitCodes, type SetExitCode } from '../exit-codes.ts';
-import { gatewayFor } from '../gateway-client.ts';
-import { addTargetOptions, type TargetOptions } from '../target.ts';
 import { painter } from '../terminal/paint.ts';
 import { printableJson } from '../terminal/printable.ts';
 import { table } from '../terminal/table.ts';

@@ -1,9 +1,9 @@
 import { Argument, type Command } from 'commander';
-import { readClusterFile } from '../cluster-file.ts';
+import { dataDirOf } from '../calls/target.ts';
 import { type Candidate, candidatesAt, positionIn } from '../completion/candidates.ts';
 import { completionScripts, type Shell, shells } from '../completion/scripts.ts';
 import type { Context } from '../context.ts';
-import { dataDirOf } from '../target.ts';
+import { readClusterFile } from '../files/cluster-file.ts';
 
 /** Arguments that are completed with the names of nodes. */
 const nodeArguments: ReadonlySet<string> = new Set(['a', 'b', 'node']);

@@ -2,11 +2,11 @@ import { hashSchema, tokenSchema } from '@grapevine/shared/contracts/identifiers
 import { jobAuthorHeader } from '@grapevine/shared/contracts/queue-headers.ts';
 import { type Command, InvalidArgumentError } from 'commander';
 import { z } from 'zod';
+import { type GatewayClient, gatewayFor } from '../calls/gateway-client.ts';
+import { addTargetOptions, type TargetOptions } from '../calls/target.ts';
 import { CommandError } from '../command-error.ts';
 import type { Context } from '../context.ts';
 import { exitCodes } from '../exit-codes.ts';
-import { type GatewayClient, gatewayFor } from '../gateway-client.ts';
-import { addTargetOptions, type TargetOptions } from '../target.ts';
 import { requireConsent } from '../terminal/confirm.ts';
 import { printableJson } from '../terminal/printable.ts';
 

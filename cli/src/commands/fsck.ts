@@ -7,13 +7,13 @@ import { text } from 'node:stream/consumers';
 import { loadConfig } from '@grapevine/shared/config/load.ts';
 import type { Command } from 'commander';
 import { z } from 'zod';
-import { readClusterFile } from '../cluster-file.ts';
+import { dataDirOf, defaultDataDir } from '../calls/target.ts';
 import { CommandError } from '../command-error.ts';
 import { type Context, isAlive } from '../context.ts';
 import { exitCodes, type SetExitCode } from '../exit-codes.ts';
+import { readClusterFile } from '../files/cluster-file.ts';
 import { checkerOf } from '../services.ts';
 import { nodeNumbers } from '../supervisor/plan.ts';
-import { dataDirOf, defaultDataDir } from '../target.ts';
 import { painter } from '../terminal/paint.ts';
 import { printableJson, printableLine } from '../terminal/printable.ts';
 

@@ -1,15 +1,15 @@
 import { isIP } from 'node:net';
 import { resolve } from 'node:path';
-import { systemClock } from '@grapevine/shared/clock.ts';
 import { loadConfig } from '@grapevine/shared/config/load.ts';
 import { scopes } from '@grapevine/shared/identity/scopes.ts';
-import { systemRandom } from '@grapevine/shared/random.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import { type Command, InvalidArgumentError } from 'commander';
 import { CommandError } from '../command-error.ts';
 import type { Context } from '../context.ts';
 import type { Role } from '../deployment/host-config.ts';
 import type { DeploymentReport, HostReport, Hosts } from '../deployment/write-deployment.ts';
-import { writePrivateFile } from '../private-file.ts';
+import { writePrivateFile } from '../files/private-file.ts';
 import { printableJson } from '../terminal/printable.ts';
 import { table } from '../terminal/table.ts';
 import { signToken } from '../tokens/sign-token.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { apiKeyFileSchema, apiKeyHash, apiKeyIdOf } from '@grapevine/shared/identity/api-key.ts';
-import { systemRandom } from '@grapevine/shared/random.ts';
+import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import { spawnGrapevine } from '@grapevine/test/e2e/command.ts';
 import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';

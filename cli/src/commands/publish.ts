@@ -3,11 +3,11 @@ import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { requireTopicName, topicSegment } from '@grapevine/shared/contracts/topic-name.ts';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { z } from 'zod';
+import { gatewayFor } from '../calls/gateway-client.ts';
+import { addTargetOptions, type TargetOptions } from '../calls/target.ts';
 import { CommandError } from '../command-error.ts';
 import type { Context } from '../context.ts';
-import { gatewayFor } from '../gateway-client.ts';
-import { readBody } from '../read-document.ts';
-import { addTargetOptions, type TargetOptions } from '../target.ts';
+import { readBody } from '../files/read-document.ts';
 import { printableJson } from '../terminal/printable.ts';
 import { wholeNumber } from '../terminal/whole-number.ts';
 

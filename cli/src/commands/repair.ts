@@ -1,11 +1,11 @@
 import { type OriginRepair, type RepairReport, repairReportSchema } from '@grapevine/shared/contracts/repair.ts';
 import type { Command } from 'commander';
 import { z } from 'zod';
+import { gatewayFor } from '../calls/gateway-client.ts';
+import { addTargetOptions, type TargetOptions } from '../calls/target.ts';
 import { CommandError } from '../command-error.ts';
 import type { Context } from '../context.ts';
 import { exitCodes, type SetExitCode } from '../exit-codes.ts';
-import { gatewayFor } from '../gateway-client.ts';
-import { addTargetOptions, type TargetOptions } from '../target.ts';
 import { confirm } from '../terminal/confirm.ts';
 import { painter } from '../terminal/paint.ts';
 import { printableJson, printableLine } from '../terminal/printable.ts';

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
+import { isRetryable } from '../calls/gateway-errors.ts';
 import { type Context, stopSignal } from '../context.ts';
 import { exitCodes } from '../exit-codes.ts';
-import { isRetryable } from '../gateway-errors.ts';
 
 /** The state of the cluster at one moment, in its printed forms. */
 export interface Snapshot {

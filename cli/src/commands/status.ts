@@ -1,13 +1,13 @@
-import { systemClock } from '@grapevine/shared/clock.ts';
 import { hashSchema, originSchema } from '@grapevine/shared/contracts/identifiers.ts';
 import { type CatchUp, catchUpSchema, memberStateSchema } from '@grapevine/shared/contracts/node-api.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import type { Command } from 'commander';
 import { z } from 'zod';
+import { type GatewayClient, gatewayFor } from '../calls/gateway-client.ts';
+import { addTargetOptions, type TargetOptions } from '../calls/target.ts';
 import { CommandError } from '../command-error.ts';
 import type { Context } from '../context.ts';
 import { exitCodes, type SetExitCode } from '../exit-codes.ts';
-import { type GatewayClient, gatewayFor } from '../gateway-client.ts';
-import { addTargetOptions, type TargetOptions } from '../target.ts';
 import { type Painter, painter } from '../terminal/paint.ts';
 import { printableJson, printableLine } from '../terminal/printable.ts';
 import { table } from '../terminal/table.ts';

@@ -1,11 +1,11 @@
-import { messagesQuery } from '@grapevine/client/subscriptions.ts';
+import { messagesQuery } from '@grapevine/client/reading/subscriptions.ts';
 import { requireTopicName } from '@grapevine/shared/contracts/topic-name.ts';
 import type { Command } from 'commander';
 import { z } from 'zod';
+import { gatewayFor } from '../calls/gateway-client.ts';
+import { printedFields, printedMessageSchema } from '../calls/message-fields.ts';
+import { addTargetOptions, type TargetOptions } from '../calls/target.ts';
 import { type Context, stopSignal } from '../context.ts';
-import { gatewayFor } from '../gateway-client.ts';
-import { printedFields, printedMessageSchema } from '../message-fields.ts';
-import { addTargetOptions, type TargetOptions } from '../target.ts';
 import { messageLine } from '../terminal/message-line.ts';
 import { printableJson, printableLine } from '../terminal/printable.ts';
 

@@ -1,10 +1,10 @@
-import { systemClock } from '@grapevine/shared/clock.ts';
 import { loadConfig } from '@grapevine/shared/config/load.ts';
-import { systemRandom } from '@grapevine/shared/random.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import { type Command, Option } from 'commander';
+import { addDataDirOption, type DataDirOptions, dataDirOf } from '../calls/target.ts';
 import type { Context } from '../context.ts';
 import { secretsDir } from '../supervisor/plan.ts';
-import { addDataDirOption, type DataDirOptions, dataDirOf } from '../target.ts';
 import { parseDuration } from '../terminal/duration.ts';
 import { addPrincipalOptions, type PrincipalOptions } from '../tokens/principal-options.ts';
 import { signToken } from '../tokens/sign-token.ts';

@@ -1,8 +1,9 @@
 import { readdir } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { loadConfig } from '@grapevine/shared/config/load.ts';
-import { SystemdNotifier } from '@grapevine/shared/systemd.ts';
+import { SystemdNotifier } from '@grapevine/shared/process/systemd.ts';
 import type { Command } from 'commander';
+import { addDataDirOption, type DataDirOptions, dataDirOf } from '../calls/target.ts';
 import { type Context, stopSignal } from '../context.ts';
 import { compileCacheOf, entryPointOf } from '../services.ts';
 import { childProcesses, defaultStopDeadlineMs } from '../supervisor/child.ts';
@@ -10,7 +11,6 @@ import { jsonConsole, textConsole } from '../supervisor/cluster-console.ts';
 import { type ClusterObserver, runLocalCluster } from '../supervisor/local-cluster.ts';
 import { defaultBasePort, maxNodes, nodeNumbers, type ServiceName } from '../supervisor/plan.ts';
 import { defaultStartIdleMs } from '../supervisor/supervisor.ts';
-import { addDataDirOption, type DataDirOptions, dataDirOf } from '../target.ts';
 import { wholeNumber } from '../terminal/whole-number.ts';
 import { programName } from '../typed-command.ts';
 
@@ -60,7 +60,7 @@ Examples:
   command.action(async (options: UpOptions) => {
     const { host, root, stdout, stderr, servicesHere } = context;
     const isSingle = options.single === true;
-    if (isSingle && servicesHere === undefined) throw new Error('--single needs the program single/src/main.ts');
+    if (isSingle && servicesHere === undefined) throw new Error('--single needs the program cli/src/single-main.ts');
     const configFile = options.config === undefined ? undefined : resolve(host.cwd(), options.config);
     const config = loadConfig({ file: configFile, environment: host.env });
     const createPart = servicesHere?.(configFile) ?? childProcesses(commandOf(context, configFile));

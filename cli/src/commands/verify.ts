@@ -3,11 +3,11 @@ import type { Step } from '@grapevine/shared/verifier/refused.ts';
 import { verifyMessageProof } from '@grapevine/shared/verifier/verify-message.ts';
 import type { Command } from 'commander';
 import { z } from 'zod';
+import { gatewayFor } from '../calls/gateway-client.ts';
+import { addTargetOptions, type TargetOptions } from '../calls/target.ts';
 import { CommandError } from '../command-error.ts';
 import type { Context } from '../context.ts';
 import { exitCodes, type SetExitCode } from '../exit-codes.ts';
-import { gatewayFor } from '../gateway-client.ts';
-import { addTargetOptions, type TargetOptions } from '../target.ts';
 import { painter } from '../terminal/paint.ts';
 import { printableJson, printableLine } from '../terminal/printable.ts';
 

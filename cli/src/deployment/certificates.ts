@@ -3,7 +3,7 @@ import 'reflect-metadata';
 import { X509Certificate as Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { isIP } from 'node:net';
-import type { Clock } from '@grapevine/shared/clock.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import {
   AuthorityKeyIdentifierExtension,
   BasicConstraintsExtension,
@@ -17,8 +17,8 @@ import {
   X509Certificate,
   X509CertificateGenerator,
 } from '@peculiar/x509';
-import { writePrivateFile } from '../private-file.ts';
-import { readIfExists } from '../read-if-exists.ts';
+import { writePrivateFile } from '../files/private-file.ts';
+import { readIfExists } from '../files/read-if-exists.ts';
 
 const algorithm = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const;
 const dayMs = 86_400_000;

@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import { loadConfig } from '@grapevine/shared/config/load.ts';
 import type { Config } from '@grapevine/shared/config/schema.ts';
-import { parseYaml } from '@grapevine/shared/parse-yaml.ts';
+import { parseYaml } from '@grapevine/shared/files/parse-yaml.ts';
 import { Document, isSeq } from 'yaml';
 
 /** What a host runs. A host can have several roles. */

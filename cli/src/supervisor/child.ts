@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync } from 'node:fs';
-import { restartCode } from '@grapevine/shared/lifecycle.ts';
+import { restartCode } from '@grapevine/shared/process/lifecycle.ts';
 import { CommandError } from '../command-error.ts';
 import { defaultRestartPolicy, nextDelay } from './backoff.ts';
 import { lastPlainLine, type OpenLog, openLog } from './log-file.ts';

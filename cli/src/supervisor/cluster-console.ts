@@ -1,5 +1,5 @@
-import type { ClusterFile } from '../cluster-file.ts';
 import type { Output } from '../context.ts';
+import type { ClusterFile } from '../files/cluster-file.ts';
 import { type Painter, painter } from '../terminal/paint.ts';
 import type { ClusterObserver } from './local-cluster.ts';
 import type { PartEvent } from './part.ts';

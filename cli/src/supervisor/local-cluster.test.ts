@@ -7,7 +7,7 @@ import { freeBasePort } from '@grapevine/test/fixtures/free-base-port.ts';
 import { isAlive } from '@grapevine/test/fixtures/is-alive.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
-import { type ClusterFile, readClusterFile } from '../cluster-file.ts';
+import { type ClusterFile, readClusterFile } from '../files/cluster-file.ts';
 import { childProcesses } from './child.ts';
 import { type ClusterObserver, type LocalClusterOptions, runLocalCluster } from './local-cluster.ts';
 import type { PartEvent } from './part.ts';

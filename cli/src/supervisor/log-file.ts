@@ -1,7 +1,7 @@
 import { closeSync, existsSync, fstatSync, openSync, readSync } from 'node:fs';
 import { copyFile, stat, truncate } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { makeFolder } from '@grapevine/shared/make-folder.ts';
+import { makeFolder } from '@grapevine/shared/files/make-folder.ts';
 
 /**
  * Limit of one log file. Each process has the current one and the previous one: enough for an hour of full load, and

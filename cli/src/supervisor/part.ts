@@ -1,5 +1,5 @@
-import type { Clock } from '@grapevine/shared/clock.ts';
 import type { PeerFetch } from '@grapevine/shared/http-client/peer-fetch.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { ProcessPlan } from './plan.ts';
 
 /** One service of a local cluster: a child process, or code that runs in this process. */

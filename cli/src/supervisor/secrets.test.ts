@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { readdir, readFile, rm, stat } from 'node:fs/promises';
 import { test } from 'node:test';
-import { ManualClock } from '@grapevine/shared/clock.ts';
 import { parsePassphrases } from '@grapevine/shared/identity/passphrases.ts';
-import { systemRandom } from '@grapevine/shared/random.ts';
+import { ManualClock } from '@grapevine/shared/ports/clock.ts';
+import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { decodeProtectedHeader, importJWK, jwtVerify } from 'jose';
 import { signToken } from '../tokens/sign-token.ts';

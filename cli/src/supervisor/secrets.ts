@@ -1,8 +1,8 @@
 import { chmod, readFile } from 'node:fs/promises';
 import { toBase64Url } from '@grapevine/shared/contracts/base64url.ts';
-import { makeFolder } from '@grapevine/shared/make-folder.ts';
-import type { Random } from '@grapevine/shared/random.ts';
-import { writePrivateFile } from '../private-file.ts';
+import { makeFolder } from '@grapevine/shared/files/make-folder.ts';
+import type { Random } from '@grapevine/shared/ports/random.ts';
+import { writePrivateFile } from '../files/private-file.ts';
 import { makeTokenKeys } from '../tokens/token-keys.ts';
 
 /** Length of a shared key in bytes: the key length of the ciphers and MACs that use it. */

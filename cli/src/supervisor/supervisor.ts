@@ -1,8 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Clock } from '@grapevine/shared/clock.ts';
 import type { PeerFetch } from '@grapevine/shared/http-client/peer-fetch.ts';
-import type { ClusterFile } from '../cluster-file.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { CommandError } from '../command-error.ts';
+import type { ClusterFile } from '../files/cluster-file.ts';
 import { boundLog } from './log-file.ts';
 import type { CreatePart, Part, PartEvent } from './part.ts';
 import type { ClusterPlan } from './plan.ts';

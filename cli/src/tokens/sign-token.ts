@@ -1,7 +1,7 @@
-import type { Clock } from '@grapevine/shared/clock.ts';
 import { toBase64Url } from '@grapevine/shared/contracts/base64url.ts';
 import type { GrantedScope } from '@grapevine/shared/identity/scopes.ts';
-import type { Random } from '@grapevine/shared/random.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Random } from '@grapevine/shared/ports/random.ts';
 import { importJWK, SignJWT } from 'jose';
 import type { TokenAlgorithm, TokenKey } from './token-keys.ts';
 

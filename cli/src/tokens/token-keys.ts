@@ -1,12 +1,12 @@
 import { readFile } from 'node:fs/promises';
 import { toBase64Url } from '@grapevine/shared/contracts/base64url.ts';
-import { decodeText } from '@grapevine/shared/decode-text.ts';
+import { decodeText } from '@grapevine/shared/files/decode-text.ts';
 import { parseInput } from '@grapevine/shared/http/parse.ts';
-import type { Random } from '@grapevine/shared/random.ts';
+import type { Random } from '@grapevine/shared/ports/random.ts';
 import { calculateJwkThumbprint, exportJWK, generateKeyPair, type JWK } from 'jose';
 import { z } from 'zod';
 import { CommandError } from '../command-error.ts';
-import { writePrivateFile } from '../private-file.ts';
+import { writePrivateFile } from '../files/private-file.ts';
 
 /**
  * Signature algorithms of tokens. With EdDSA, the gateway can check tokens but not sign them. HS256 is for clients that

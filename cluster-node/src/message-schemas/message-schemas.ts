@@ -3,10 +3,10 @@ import type { Draft } from '@grapevine/shared/contracts/message.ts';
 import type { JsonSchema, SetSchemaRequest, SetSchemaResponse } from '@grapevine/shared/contracts/message-schema.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { LRUCache } from 'lru-cache';
-import type { EntryDraft } from '../core/entry-draft.ts';
 import type { PublishOutcome, WriteConcern } from '../publisher.ts';
-import { schemaRecord } from '../views/schema-record.ts';
-import type { SchemaVersion, TopicSchemas } from '../views/topic-schemas.ts';
+import type { EntryDraft } from '../replication/core/entry-draft.ts';
+import { schemaRecord } from '../storage/views/schema-record.ts';
+import type { SchemaVersion, TopicSchemas } from '../storage/views/topic-schemas.ts';
 import type { Validator } from './compile-schema.ts';
 import type { Mismatch } from './mismatch.ts';
 

@@ -1,17 +1,17 @@
-import { systemClock as clock } from '@grapevine/shared/clock.ts';
-import { systemRandom as random } from '@grapevine/shared/random.ts';
+import { systemClock as clock } from '@grapevine/shared/ports/clock.ts';
+import { systemRandom as random } from '@grapevine/shared/ports/random.ts';
+import { requireMember } from '../api/cluster/require-member.ts';
 import type { ClusterNode, Integrity } from '../cluster-node.ts';
-import { nodeHeadVerifier } from '../crypto/ed25519.ts';
-import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
-import { Repairer } from '../damage/repairer.ts';
-import { Repairs } from '../damage/repairs.ts';
-import { Scrubber } from '../damage/scrubber.ts';
-import { type AdoptParts, AdoptRun } from '../forks/adopt-run.ts';
-import { ForkWatch } from '../forks/fork-watch.ts';
-import { setAsideFolder } from '../forks/set-aside.ts';
-import { type PeerAccess, PeerClient } from '../http/peer-client.ts';
-import { peerSegments } from '../http/peer-segments.ts';
-import { requireMember } from '../http/require-member.ts';
+import { Repairer } from '../integrity/damage/repairer.ts';
+import { Repairs } from '../integrity/damage/repairs.ts';
+import { Scrubber } from '../integrity/damage/scrubber.ts';
+import { type AdoptParts, AdoptRun } from '../integrity/forks/adopt-run.ts';
+import { ForkWatch } from '../integrity/forks/fork-watch.ts';
+import { setAsideFolder } from '../integrity/forks/set-aside.ts';
+import { nodeHeadVerifier } from '../replication/crypto/ed25519.ts';
+import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
+import { type PeerAccess, PeerClient } from '../replication/peers/peer-client.ts';
+import { peerSegments } from '../replication/peers/peer-segments.ts';
 import type { Startup } from './startup.ts';
 
 /** Time limit for comparing all logs with those of one peer, in milliseconds. A comparison that takes longer is retried later. */

@@ -1,17 +1,17 @@
-import { systemClock } from '@grapevine/shared/clock.ts';
-import type { Archive } from '../archive/archive.ts';
-import { observeUsedBytes } from '../archive/archive-metrics.ts';
-import { ArchiveReader } from '../archive/archive-reader.ts';
-import { type Bodies, localBodies } from '../archive/bodies.ts';
-import { openArchive } from '../archive/open-archive.ts';
-import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
-import { claimBootEpoch } from '../data-folder/boot-epoch.ts';
-import { claimFolder } from '../data-folder/folder-owner.ts';
-import { type NodeStore, openNodeStore } from '../open-node-store.ts';
-import { type OwnOrigin, openOwnOrigin, retireCopiedOrigin } from '../own-origin.ts';
-import { StoreHealth } from '../store-health.ts';
-import { signLastCommit } from '../unsigned-commit.ts';
-import { waitForRoom } from '../wait-for-room.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
+import { type OwnOrigin, openOwnOrigin, retireCopiedOrigin } from '../replication/own-origin.ts';
+import type { Archive } from '../storage/archive/archive.ts';
+import { observeUsedBytes } from '../storage/archive/archive-metrics.ts';
+import { ArchiveReader } from '../storage/archive/archive-reader.ts';
+import { type Bodies, localBodies } from '../storage/archive/bodies.ts';
+import { openArchive } from '../storage/archive/open-archive.ts';
+import { claimBootEpoch } from '../storage/data-folder/boot-epoch.ts';
+import { claimFolder } from '../storage/data-folder/folder-owner.ts';
+import { type NodeStore, openNodeStore } from '../storage/open-node-store.ts';
+import { StoreHealth } from '../storage/store-health.ts';
+import { signLastCommit } from '../storage/unsigned-commit.ts';
+import { waitForRoom } from '../storage/wait-for-room.ts';
 import type { Startup } from './startup.ts';
 
 /** A node's stored data, and the identity under which it writes. */

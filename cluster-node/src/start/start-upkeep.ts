@@ -1,16 +1,16 @@
-import { systemClock } from '@grapevine/shared/clock.ts';
-import { observeArchive } from '../archive/archive-metrics.ts';
-import { Archiver } from '../archive/archiver.ts';
-import { LogCloser } from '../closed-logs/log-closer.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import type { ClusterNode } from '../cluster-node.ts';
-import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
-import type { OpenQueues } from '../queue-driver/open-queues.ts';
-import { Eraser } from '../retention/eraser.ts';
-import { Retention } from '../retention/retention.ts';
-import { observeRetention } from '../retention/retention-metrics.ts';
-import { RetentionRules } from '../retention/rules.ts';
-import { noWork } from '../retention/unfinished-work.ts';
-import type { DataDamage } from '../store/damage.ts';
+import type { OpenQueues } from '../queues/driver/open-queues.ts';
+import { LogCloser } from '../replication/closed-logs/log-closer.ts';
+import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
+import { observeArchive } from '../storage/archive/archive-metrics.ts';
+import { Archiver } from '../storage/archive/archiver.ts';
+import { Eraser } from '../storage/retention/eraser.ts';
+import { Retention } from '../storage/retention/retention.ts';
+import { observeRetention } from '../storage/retention/retention-metrics.ts';
+import { RetentionRules } from '../storage/retention/rules.ts';
+import { noWork } from '../storage/retention/unfinished-work.ts';
+import type { DataDamage } from '../storage/store/damage.ts';
 import type { NodeData } from './open-data.ts';
 import { runTask, type Startup } from './startup.ts';
 

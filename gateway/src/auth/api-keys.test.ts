@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import crypto from 'node:crypto';
 import { syncBuiltinESMExports } from 'node:module';
 import { test } from 'node:test';
-import { ManualClock } from '@grapevine/shared/clock.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { type ApiKeyEntry, makeApiKey } from '@grapevine/shared/identity/api-key.ts';
-import { systemRandom } from '@grapevine/shared/random.ts';
+import { ManualClock } from '@grapevine/shared/ports/clock.ts';
+import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import { ApiKeyVerifier, parseApiKeys } from './api-keys.ts';
 import { noRevocations, parseRevocations } from './revocations.ts';
 

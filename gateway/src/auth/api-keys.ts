@@ -1,8 +1,8 @@
 import { timingSafeEqual } from 'node:crypto';
-import type { Clock } from '@grapevine/shared/clock.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { apiKeyFileSchema, apiKeyHash, apiKeyIdOf } from '@grapevine/shared/identity/api-key.ts';
 import { distinctScopes } from '@grapevine/shared/identity/scopes.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { readCredentials, unusableCredentials } from './credential-file.ts';
 import type { ApiKey, ApiKeySet, Credentials } from './credentials.ts';
 import { rejectRevoked } from './revocations.ts';

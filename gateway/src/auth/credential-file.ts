@@ -1,6 +1,6 @@
+import { parseWritten } from '@grapevine/shared/config/parse-written.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { describeIssues } from '@grapevine/shared/http/parse.ts';
-import { parseWritten } from '@grapevine/shared/parse-written.ts';
 import type { z } from 'zod';
 
 /**

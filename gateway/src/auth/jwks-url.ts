@@ -1,6 +1,6 @@
-import type { Clock } from '@grapevine/shared/clock.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import type { Stoppable } from '@grapevine/shared/lifecycle.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import type { Logger } from 'pino';
 import { type KeySet, type PinnedKey, parseForeignKeySet } from './key-set.ts';
 import type { TokenKeys } from './token-keys.ts';

@@ -1,7 +1,7 @@
-import type { Clock } from '@grapevine/shared/clock.ts';
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
-import type { Stoppable } from '@grapevine/shared/lifecycle.ts';
-import { WatchedFiles } from '@grapevine/shared/watched-files.ts';
+import { WatchedFiles } from '@grapevine/shared/files/watched-files.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import type { Logger } from 'pino';
 import { parseApiKeys } from './api-keys.ts';
 import type { ApiKeySet, Credentials } from './credentials.ts';

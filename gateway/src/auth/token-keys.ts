@@ -1,5 +1,5 @@
-import type { Stoppable } from '@grapevine/shared/lifecycle.ts';
-import { WatchedFiles } from '@grapevine/shared/watched-files.ts';
+import { WatchedFiles } from '@grapevine/shared/files/watched-files.ts';
+import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import type { Logger } from 'pino';
 import { type KeySet, type PinnedKey, parseKeySet } from './key-set.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualClock } from '@grapevine/shared/clock.ts';
+import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { generateKeyPair, SignJWT } from 'jose';
 import { fixedTokenKeys } from './fixed-token-keys.fixture.ts';
 import type { PinnedKey } from './key-set.ts';

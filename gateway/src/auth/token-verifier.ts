@@ -1,9 +1,9 @@
 import { hash } from 'node:crypto';
-import type { Clock } from '@grapevine/shared/clock.ts';
 import { type ClaimsConfig, claims as claimsSchema } from '@grapevine/shared/config/claims-schema.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Identity } from '@grapevine/shared/identity/identity.ts';
 import { maxScopesLength } from '@grapevine/shared/identity/scopes.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { errors, type JWTHeaderParameters, type JWTPayload, type JWTVerifyOptions, jwtVerify } from 'jose';
 import { LRUCache } from 'lru-cache';
 import { z } from 'zod';

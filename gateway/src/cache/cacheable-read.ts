@@ -1,8 +1,8 @@
-import type { CacheVerdict } from '../cache-status.ts';
-import type { UpstreamResponse } from '../upstream-response.ts';
 import type { Exchange } from '../upstreams/exchange.ts';
 import type { Forwarding } from '../upstreams/forwarder.ts';
+import type { UpstreamResponse } from '../upstreams/upstream-response.ts';
 import type { CacheDirectives } from './cache-control.ts';
+import type { CacheVerdict } from './cache-status.ts';
 import type { CacheQuery } from './response-store.ts';
 import type { StoredResponse } from './stored-response.ts';
 

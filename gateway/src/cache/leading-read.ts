@@ -1,10 +1,10 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { Duplex } from 'node:stream';
-import type { Clock } from '@grapevine/shared/clock.ts';
-import { type ForwardReason, forwardedStatus } from '../cache-status.ts';
-import type { UpstreamResponse } from '../upstream-response.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { isEventStream } from '../upstreams/attempt.ts';
 import { ClientDisconnected } from '../upstreams/failures.ts';
+import type { UpstreamResponse } from '../upstreams/upstream-response.ts';
+import { type ForwardReason, forwardedStatus } from './cache-status.ts';
 import type { CacheableRead, ReadResult } from './cacheable-read.ts';
 import { conditionsFor, confirms, updatedHeaders } from './conditions.ts';
 import { CopiedStream } from './copied-stream.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { beforeEach, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { ManualClock } from '@grapevine/shared/clock.ts';
+import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { CacheDirectives } from './cache-control.ts';
 import type { CacheMessage } from './replication.ts';
 import { ResponseCache } from './response-cache.ts';

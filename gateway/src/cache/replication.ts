@@ -1,4 +1,4 @@
-import type { Clock } from '@grapevine/shared/clock.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { RecentChanges } from './recent-changes.ts';
 import type { ResponseStore } from './response-store.ts';
 import { type ResponseKey, type StoragePolicy, StoredResponse } from './stored-response.ts';

@@ -1,8 +1,8 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import type { Clock } from '@grapevine/shared/clock.ts';
-import { type CacheVerdict, forwardedStatus, hitStatus } from '../cache-status.ts';
-import type { UpstreamResponse } from '../upstream-response.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { UpstreamResponse } from '../upstreams/upstream-response.ts';
 import type { CacheDirectives } from './cache-control.ts';
+import { type CacheVerdict, forwardedStatus, hitStatus } from './cache-status.ts';
 import type { CacheableRead, ReadResult, WaitingClient } from './cacheable-read.ts';
 import { CopiedStream } from './copied-stream.ts';
 import { Flight, Flights } from './flight.ts';

@@ -1,5 +1,5 @@
-import { type ForwardReason, forwardedStatus } from '../cache-status.ts';
 import type { CacheDirectives } from './cache-control.ts';
+import { type ForwardReason, forwardedStatus } from './cache-status.ts';
 import type { ReadResult } from './cacheable-read.ts';
 import { allowsStaleIfError } from './reuse.ts';
 import type { StoredResponse } from './stored-response.ts';

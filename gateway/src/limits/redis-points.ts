@@ -1,9 +1,9 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { Breaker } from '@grapevine/shared/breaker.ts';
-import { systemClock } from '@grapevine/shared/clock.ts';
 import type { RedisLimitsConfig } from '@grapevine/shared/config/schema.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { redisFailure } from '@grapevine/shared/redis-failure.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import { redisFailure } from '@grapevine/shared/redis/redis-failure.ts';
+import { Breaker } from '@grapevine/shared/resilience/breaker.ts';
 import type { Logger } from 'pino';
 import { RateLimiterRedis } from 'rate-limiter-flexible';
 import {

@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
-import type { Clock } from '@grapevine/shared/clock.ts';
 import { type ConfigChange, configChanges } from '@grapevine/shared/config/changes.ts';
 import { type ConfigProblem, type ConfigSources, checkConfig } from '@grapevine/shared/config/load.ts';
 import type { Config } from '@grapevine/shared/config/schema.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { exposeGauge } from '@grapevine/shared/scraped-metrics.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import { exposeGauge } from '@grapevine/shared/telemetry/scraped-metrics.ts';
 import type { Logger } from 'pino';
 import { Counter, type Registry } from 'prom-client';
 import { lostOptions, type WrittenConfig } from './lost-options.ts';

@@ -3,10 +3,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { systemClock } from '@grapevine/shared/clock.ts';
 import { loadConfig } from '@grapevine/shared/config/load.ts';
 import type { Config } from '@grapevine/shared/config/schema.ts';
-import { createLogger } from '@grapevine/shared/logging.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import { createLogger } from '@grapevine/shared/telemetry/logging.ts';
 import { Registry } from 'prom-client';
 import { ConfigReload } from './config-reload.ts';
 

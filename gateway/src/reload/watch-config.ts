@@ -1,6 +1,6 @@
 import type { ConfigSources } from '@grapevine/shared/config/load.ts';
-import type { Stoppable } from '@grapevine/shared/lifecycle.ts';
-import { WatchedFiles } from '@grapevine/shared/watched-files.ts';
+import { WatchedFiles } from '@grapevine/shared/files/watched-files.ts';
+import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import type { Logger } from 'pino';
 import type { ConfigReload } from './config-reload.ts';
 

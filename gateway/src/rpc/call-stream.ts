@@ -1,7 +1,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { EdgeResponse, RequestContext } from '../request-context.ts';
-import type { ResponseReader, ResponseStream } from '../upstream-response.ts';
+import type { ResponseReader, ResponseStream } from '../upstreams/upstream-response.ts';
 import { grpcTrailers } from './grpc-error.ts';
 import { grpcStatusOf } from './grpc-status.ts';
 import { lastMessage } from './last-message.ts';

@@ -1,5 +1,5 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import type { UpstreamResponse } from '../upstream-response.ts';
+import type { UpstreamResponse } from '../upstreams/upstream-response.ts';
 
 /**
  * HTTP statuses that mean the same as a status of gRPC. What a client can cause, such as a short deadline or a call of an

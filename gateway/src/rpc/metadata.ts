@@ -1,6 +1,6 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import { headersByName } from '../headers-by-name.ts';
 import type { EdgeRequest } from '../request-context.ts';
+import { headersByName } from '../upstreams/headers-by-name.ts';
 
 /**
  * Returns the headers of a call with a list for repeated metadata, which Node has joined. Binary values are also split where the client

@@ -1,7 +1,7 @@
-import type { Clock } from '@grapevine/shared/clock.ts';
-import { loggedMs, loggedPath } from '@grapevine/shared/logging.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import { loggedMs, loggedPath } from '@grapevine/shared/telemetry/logging.ts';
 import type { Logger } from 'pino';
-import type { GatewayMetrics } from '../gateway-metrics.ts';
+import type { GatewayMetrics } from '../admin/gateway-metrics.ts';
 import type { RequestContext, Step } from '../request-context.ts';
 import { httpStatusOf } from '../rpc/grpc-status.ts';
 

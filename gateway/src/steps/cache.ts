@@ -1,24 +1,24 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import type { Clock } from '@grapevine/shared/clock.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Identity } from '@grapevine/shared/identity/identity.ts';
 import { everyTopic, topicAccess } from '@grapevine/shared/identity/topic-access.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { type CacheDirectives, requestDirectives } from '../cache/cache-control.ts';
+import { type ForwardReason, forwardedStatus } from '../cache/cache-status.ts';
 import type { CacheableRead, ReadResult } from '../cache/cacheable-read.ts';
 import { clientHas, isForOrigin, notModifiedHeaders } from '../cache/conditions.ts';
 import type { ResponseCache } from '../cache/response-cache.ts';
 import type { CacheQuery } from '../cache/response-store.ts';
 import { StoredResponse } from '../cache/stored-response.ts';
 import { forwardedHeaderReader, principalOf } from '../cache/vary.ts';
-import { type ForwardReason, forwardedStatus } from '../cache-status.ts';
 import { announcedBytes } from '../limits/body-size.ts';
 import type { EdgeRequest, EdgeResponse, RequestContext, Step } from '../request-context.ts';
 import type { Route } from '../routes/route.ts';
-import type { UpstreamResponse } from '../upstream-response.ts';
 import { deliverInterim, deliverResponse } from '../upstreams/deliver-response.ts';
 import { ClientDisconnected } from '../upstreams/failures.ts';
 import type { Forwarder } from '../upstreams/forwarder.ts';
 import { chargeCost } from '../upstreams/response-cost.ts';
+import type { UpstreamResponse } from '../upstreams/upstream-response.ts';
 
 const safeMethods = ['GET', 'HEAD', 'OPTIONS'];
 const noBytes = Buffer.alloc(0);

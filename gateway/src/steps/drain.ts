@@ -1,4 +1,4 @@
-import { LinkedList, ListEntry } from '../linked-list.ts';
+import { LinkedList, ListEntry } from '../edge/linked-list.ts';
 import type { EdgeRequest, EdgeResponse, Step } from '../request-context.ts';
 
 class OpenRequest extends ListEntry {

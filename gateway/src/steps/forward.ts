@@ -1,5 +1,5 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import type { Clock } from '@grapevine/shared/clock.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Step } from '../request-context.ts';
 import { deliverInterim, deliverResponse } from '../upstreams/deliver-response.ts';
 import { ClientDisconnected } from '../upstreams/failures.ts';

@@ -1,4 +1,4 @@
-import type { Readiness } from '../readiness.ts';
+import type { Readiness } from '../admin/readiness.ts';
 import type { Step } from '../request-context.ts';
 import { pathOf } from '../routes/request-target.ts';
 

@@ -1,5 +1,5 @@
 import { requestIdHeader, requestIdOf } from '@grapevine/shared/http/problem-handler.ts';
-import type { Random } from '@grapevine/shared/random.ts';
+import type { Random } from '@grapevine/shared/ports/random.ts';
 import { addressOf } from '../limits/address-key.ts';
 import type { Step } from '../request-context.ts';
 

@@ -1,6 +1,6 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import type { Random } from '@grapevine/shared/random.ts';
-import type { LoadLimits, ShedReason } from '../load/load-limits.ts';
+import type { Random } from '@grapevine/shared/ports/random.ts';
+import type { LoadLimits, ShedReason } from '../limits/load-limits.ts';
 import type { Step } from '../request-context.ts';
 
 /** Random delays keep clients that were rejected at the same moment from retrying at the same moment. */

@@ -4,8 +4,8 @@ import {
   parseTraceparent,
   traceparentHeader,
   tracestateHeader,
-} from '@grapevine/shared/tracing/traceparent.ts';
-import type { Tracing } from '@grapevine/shared/tracing/tracing.ts';
+} from '@grapevine/shared/telemetry/tracing/traceparent.ts';
+import type { Tracing } from '@grapevine/shared/telemetry/tracing/tracing.ts';
 import type { Step } from '../request-context.ts';
 
 /**

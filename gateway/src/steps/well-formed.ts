@@ -1,5 +1,5 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { maxHeaderBytes } from '../protocol-errors.ts';
+import { maxHeaderBytes } from '../edge/protocol-errors.ts';
 import type { EdgeRequest, Step } from '../request-context.ts';
 
 /** Most header lines of one request. Browsers send about 20. Node silently drops lines above 2,000. */

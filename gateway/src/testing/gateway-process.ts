@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
 import { z } from 'zod';
-import { checkoutProgram } from '../../../package/checkout-programs.ts';
+import { checkoutProgram } from '../../../bin/package/checkout-programs.ts';
 import { hmacKey } from './running-gateway.ts';
 
 const main = checkoutProgram('gateway/src/main');

@@ -1,10 +1,10 @@
 import { createHash, generateKeyPairSync, type KeyObject } from 'node:crypto';
-import { type Clock, ManualClock, systemClock } from '@grapevine/shared/clock.ts';
 import { configSchema } from '@grapevine/shared/config/schema.ts';
 import { IdentityVerifier } from '@grapevine/shared/identity/identity.ts';
 import { fixedKey } from '@grapevine/shared/identity/identity-keys.fixture.ts';
-import { createLogger } from '@grapevine/shared/logging.ts';
-import { systemRandom } from '@grapevine/shared/random.ts';
+import { type Clock, ManualClock, systemClock } from '@grapevine/shared/ports/clock.ts';
+import { systemRandom } from '@grapevine/shared/ports/random.ts';
+import { createLogger } from '@grapevine/shared/telemetry/logging.ts';
 import { SignJWT } from 'jose';
 import { Registry } from 'prom-client';
 import { fixedTokenKeys } from '../auth/fixed-token-keys.fixture.ts';
@@ -13,8 +13,8 @@ import type { OpenCredentials } from '../auth/open-credentials.ts';
 import { noRevocations } from '../auth/revocations.ts';
 import { memoryPoints } from '../limits/point-store.ts';
 import type { GatewayDependencies } from '../server.ts';
-import { startSingleProcess } from '../single-process.ts';
 import type { Engine } from '../upstreams/upstream.ts';
+import { startSingleProcess } from '../workers/single-process.ts';
 import { type RecordingUpstream, startRecordingUpstream } from './recording-upstream.ts';
 
 type GatewayInput = NonNullable<Parameters<typeof configSchema.parse>[0]>;

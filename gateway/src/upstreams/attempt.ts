@@ -4,11 +4,11 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { HostWatch } from '@grapevine/shared/http/host-watch.ts';
 import type { Flow, OutgoingRequest, ReceivedHeaders, ResponseSink } from '@grapevine/shared/http-client/exchange.ts';
 import { hasRpcMessages } from '../rpc/rpc-protocol.ts';
-import type { ResponseReader, ResponseStream, UpstreamResponse } from '../upstream-response.ts';
 import { combinedHeaders } from './combined-headers.ts';
 import { ClientDisconnected, explainFailure, unreachable } from './failures.ts';
 import { IdleTimeouts, TimeoutEntry } from './idle-timeouts.ts';
 import { type RequestBody, StreamedBody } from './request-body.ts';
+import type { ResponseReader, ResponseStream, UpstreamResponse } from './upstream-response.ts';
 
 /**
  * Longest response that is buffered until it is complete, and written together with its head. Until something is

@@ -1,7 +1,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import type { EdgeResponse } from '../request-context.ts';
-import type { ResponseReader, ResponseStream } from '../upstream-response.ts';
 import { returnedHeaders } from './forwarded-headers.ts';
+import type { ResponseReader, ResponseStream } from './upstream-response.ts';
 
 /** The two ways to end an event that HTML allows and servers use. */
 const eventEnds = ['\n\n', '\r\n\r\n'];

@@ -5,12 +5,12 @@ import { CallStream } from '../rpc/call-stream.ts';
 import { grpcStatusOf } from '../rpc/grpc-status.ts';
 import { returnedTrailers } from '../rpc/returned-trailers.ts';
 import { isGrpcWebText, rpcProtocolOf } from '../rpc/rpc-protocol.ts';
-import type { ResponseStream, UpstreamResponse } from '../upstream-response.ts';
 import { isEventStream } from './attempt.ts';
 import { ClientStream } from './client-stream.ts';
 import { explainFailure } from './failures.ts';
 import { returnedHeaders } from './forwarded-headers.ts';
 import { Tunnel } from './tunnel.ts';
+import type { ResponseStream, UpstreamResponse } from './upstream-response.ts';
 
 /** Sends an upstream's response to the client. Throws before writing anything if HTTP does not allow its head. */
 export function deliverResponse(

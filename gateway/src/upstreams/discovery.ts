@@ -5,7 +5,7 @@ import { FileRegistry } from '@grapevine/shared/registry/file-registry.ts';
 import type { PeerAddress } from '@grapevine/shared/registry/peer-address.ts';
 import type { PeerRegistry } from '@grapevine/shared/registry/peer-registry.ts';
 import type { Logger } from 'pino';
-import { RefCountedMap, type Reference } from '../ref-counted.ts';
+import { RefCountedMap, type Reference } from '../reload/ref-counted.ts';
 import { type Rank, unranked } from './ranked-choice.ts';
 
 /** The current instances of an upstream. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualClock } from '@grapevine/shared/clock.ts';
+import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { ejectionBreaker } from './ejection.ts';
 
 function start(options) {

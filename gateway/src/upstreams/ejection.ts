@@ -1,5 +1,5 @@
-import { Breaker } from '@grapevine/shared/breaker.ts';
-import type { Clock } from '@grapevine/shared/clock.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import { Breaker } from '@grapevine/shared/resilience/breaker.ts';
 
 export interface EjectionOptions {
   /** Consecutive failures after which an instance is ejected. */

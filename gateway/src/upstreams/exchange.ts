@@ -1,9 +1,9 @@
 import { timeLeftHeader } from '@grapevine/shared/contracts/headers.ts';
 import type { HttpRequestOptions } from '@grapevine/shared/http-client/exchange.ts';
-import type { UpstreamResponse } from '../upstream-response.ts';
 import { Attempt, type AttemptedRequest, type AttemptOwner } from './attempt.ts';
 import { StreamedBody } from './request-body.ts';
 import type { Engine } from './upstream.ts';
+import type { UpstreamResponse } from './upstream-response.ts';
 
 /** An instance that got the request. */
 export interface TriedInstance {

@@ -7,7 +7,7 @@ import {
   timeLeftHeader,
 } from '@grapevine/shared/contracts/headers.ts';
 import { requestIdHeader } from '@grapevine/shared/http/problem-handler.ts';
-import { traceparentHeader, tracestateHeader } from '@grapevine/shared/tracing/traceparent.ts';
+import { traceparentHeader, tracestateHeader } from '@grapevine/shared/telemetry/tracing/traceparent.ts';
 import { withoutBearer } from '../auth/bearer-subprotocol.ts';
 import type { RequestContext } from '../request-context.ts';
 import type { HeaderRules } from '../routes/route.ts';

@@ -1,13 +1,13 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import type { Clock } from '@grapevine/shared/clock.ts';
 import type { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { EdgeRequest } from '../request-context.ts';
 import { withSeparateLines } from '../rpc/metadata.ts';
 import { callTimeoutMs, hasRpcMessages } from '../rpc/rpc-protocol.ts';
-import type { UpstreamResponse } from '../upstream-response.ts';
 import { Exchange, type ExchangeOptions } from './exchange.ts';
 import { forwardedHeaders } from './forwarded-headers.ts';
 import type { UpstreamPool } from './upstream-pool.ts';
+import type { UpstreamResponse } from './upstream-response.ts';
 
 export interface ForwardTimes {
   /** Longest time without any data before and during a response, in milliseconds. Routes can override it. */

@@ -1,13 +1,13 @@
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { errorFromProblem } from '@grapevine/shared/errors/problem.ts';
-import type { Random } from '@grapevine/shared/random.ts';
-import type { Release } from '@grapevine/shared/release.ts';
+import type { Random } from '@grapevine/shared/ports/random.ts';
+import type { Release } from '@grapevine/shared/process/release.ts';
 import { z } from 'zod';
-import type { UpstreamResponse } from '../upstream-response.ts';
 import { Attempt, type AttemptedRequest } from './attempt.ts';
 import { IdleTimeouts } from './idle-timeouts.ts';
 import type { UpstreamInstance } from './upstream-instance.ts';
+import type { UpstreamResponse } from './upstream-response.ts';
 
 const probeRequest: AttemptedRequest = {
   body: undefined,

@@ -14,7 +14,7 @@ import type {
   ReceivedHeaders,
   ResponseSink,
 } from '@grapevine/shared/http-client/exchange.ts';
-import { headersByName } from '../headers-by-name.ts';
+import { headersByName } from './headers-by-name.ts';
 import type { Upstream } from './upstream.ts';
 
 /**

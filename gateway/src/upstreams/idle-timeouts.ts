@@ -1,4 +1,4 @@
-import { LinkedList, ListEntry } from '../linked-list.ts';
+import { LinkedList, ListEntry } from '../edge/linked-list.ts';
 
 /** Precision of the timeouts: an attempt ends at most two ticks late. */
 const tickMs = 100;

@@ -1,8 +1,8 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { challenge } from '../auth/challenge.ts';
 import type { EdgeRequest, EdgeResponse } from '../request-context.ts';
-import type { UpstreamResponse } from '../upstream-response.ts';
 import type { Forwarding } from './forwarder.ts';
+import type { UpstreamResponse } from './upstream-response.ts';
 
 /** Time for a response that is on its way, in milliseconds. The jobs in a lost one would wait until their leases end. */
 const graceMs = 1_000;

@@ -5,7 +5,7 @@ import { Readable } from 'node:stream';
 import type { HttpRequestOptions, OutgoingRequest, ResponseSink } from '@grapevine/shared/http-client/exchange.ts';
 import { createProxyMiddleware, type RequestHandler } from 'http-proxy-middleware';
 import type { buildConnector } from 'undici';
-import { headersByName } from '../headers-by-name.ts';
+import { headersByName } from './headers-by-name.ts';
 import type { Upstream } from './upstream.ts';
 
 /** Most idle connections: enough for common loads, without holding many sockets of an idle service. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { SeededRandom } from '@grapevine/shared/random.ts';
+import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { byPriority, chooseByWeight, type Rank } from './ranked-choice.ts';
 
 const ranks: Readonly<Record<string, Rank>> = {

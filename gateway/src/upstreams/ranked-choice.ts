@@ -2,7 +2,7 @@
  * SRV records rank the instances of a service (RFC 2782): those with the lowest priority that work get the requests, by
  * weight.
  */
-import type { Random } from '@grapevine/shared/random.ts';
+import type { Random } from '@grapevine/shared/ports/random.ts';
 
 export interface Rank {
   /** Lower priorities are used first. */

@@ -1,6 +1,6 @@
 import { costHeader } from '@grapevine/shared/contracts/headers.ts';
 import type { RequestContext } from '../request-context.ts';
-import type { UpstreamResponse } from '../upstream-response.ts';
+import type { UpstreamResponse } from './upstream-response.ts';
 
 /** Charges the caller with the cost of its request. Returns undefined if the upstream reported none. */
 export function chargeCost({ headers }: UpstreamResponse, context: RequestContext): Promise<void> | undefined {

@@ -1,5 +1,5 @@
 import type { Duplex } from 'node:stream';
-import { lingeringClose } from '../linger.ts';
+import { lingeringClose } from '../edge/linger.ts';
 import { FrameBoundary } from './frame-boundary.ts';
 
 /** A complete close frame with status 1001, "going away" (RFC 6455 sections 5.5.1 and 7.4.1). */

@@ -1,6 +1,6 @@
-import type { Clock } from '@grapevine/shared/clock.ts';
 import type { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
-import { RefCountedMap, type Reference } from '../ref-counted.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import { RefCountedMap, type Reference } from '../reload/ref-counted.ts';
 import { HealthCheck, type HealthCheckOptions, type HealthCheckPorts } from './health-check.ts';
 import { IdleTimeouts } from './idle-timeouts.ts';
 import { type InstanceOptions, UpstreamInstance } from './upstream-instance.ts';

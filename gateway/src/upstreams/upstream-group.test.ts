@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { systemClock } from '@grapevine/shared/clock.ts';
-import { SeededRandom } from '@grapevine/shared/random.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { UpstreamGroup } from './upstream-group.ts';
 
 function instance(name, { healthy = true, isTested = false }) {

@@ -1,9 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { backoffMs } from '@grapevine/shared/backoff.ts';
-import type { Clock } from '@grapevine/shared/clock.ts';
 import type { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import type { Random } from '@grapevine/shared/random.ts';
-import type { UpstreamResponse } from '../upstream-response.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Random } from '@grapevine/shared/ports/random.ts';
+import { backoffMs } from '@grapevine/shared/resilience/backoff.ts';
 import type { Exchange, TriedInstance } from './exchange.ts';
 import { ClientDisconnected, RequestNotSent } from './failures.ts';
 import { byPriority, chooseByWeight, type Rank, unranked } from './ranked-choice.ts';
@@ -11,6 +10,7 @@ import { StreamedBody } from './request-body.ts';
 import { RetryBudget } from './retry-budget.ts';
 import { isIdempotent, type RetryTarget, retryTargetAfter } from './retry-policy.ts';
 import type { UpstreamInstance } from './upstream-instance.ts';
+import type { UpstreamResponse } from './upstream-response.ts';
 
 export interface RetryOptions {
   /** Attempts per request, including the first. */

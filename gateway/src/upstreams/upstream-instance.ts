@@ -1,11 +1,3 @@
-import {
-  Breaker,
-  type BreakerState,
-  type BreakerWindow,
-  type CallOutcome,
-  type FailureRatio,
-} from '@grapevine/shared/breaker.ts';
-import type { Clock } from '@grapevine/shared/clock.ts';
 import { partialFailureHeader } from '@grapevine/shared/contracts/headers.ts';
 import { guardedLookup } from '@grapevine/shared/http/forbidden-target.ts';
 import { HostWatch } from '@grapevine/shared/http/host-watch.ts';
@@ -13,9 +5,16 @@ import type { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
 import { connector } from '@grapevine/shared/http-client/connector.ts';
 import type { HttpRequestOptions, OutgoingRequest, ResponseSink } from '@grapevine/shared/http-client/exchange.ts';
 import { HttpClient } from '@grapevine/shared/http-client/http-client.ts';
-import type { Release } from '@grapevine/shared/release.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Release } from '@grapevine/shared/process/release.ts';
+import {
+  Breaker,
+  type BreakerState,
+  type BreakerWindow,
+  type CallOutcome,
+  type FailureRatio,
+} from '@grapevine/shared/resilience/breaker.ts';
 import { outcomeOf } from '../rpc/grpc-status.ts';
-import type { UpstreamResponse } from '../upstream-response.ts';
 import type { AttemptedRequest, AttemptOwner } from './attempt.ts';
 import { isErrorCausedByClient, isPacedByClient, isStatusCausedByClient } from './client-causes.ts';
 import { type EjectionOptions, ejectionBreaker } from './ejection.ts';
@@ -26,6 +25,7 @@ import type { IdleTimeouts } from './idle-timeouts.ts';
 import { Latency } from './latency.ts';
 import { ProxyUpstream } from './proxy-upstream.ts';
 import type { Engine, Upstream } from './upstream.ts';
+import type { UpstreamResponse } from './upstream-response.ts';
 
 export interface InstanceOptions {
   /** Longest time to open a connection, in milliseconds. */

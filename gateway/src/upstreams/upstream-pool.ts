@@ -1,5 +1,5 @@
-import type { Clock } from '@grapevine/shared/clock.ts';
-import type { Random } from '@grapevine/shared/random.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { InstanceSource } from './discovery.ts';
 import type { FleetOptions, UpstreamFleet } from './upstream-fleet.ts';
 import { type RetryCounts, type RetryOptions, UpstreamGroup } from './upstream-group.ts';

@@ -1,7 +1,7 @@
 import type { MetricObjectWithValues, MetricValue } from 'prom-client';
 import type { CacheStatus } from '../cache/response-cache.ts';
+import type { LoadStatus } from '../limits/load-limits.ts';
 import type { RateStatus } from '../limits/rate-limiter.ts';
-import type { LoadStatus } from '../load/load-limits.ts';
 import type { UpstreamStatus } from '../upstreams/upstream-pool.ts';
 
 export type MetricsAsJson = MetricObjectWithValues<MetricValue<string>>[];

@@ -2,13 +2,13 @@
 import { createServer, type RequestListener } from 'node:http';
 import { type FakeCluster, startFakeCluster } from '@grapevine/test/fixtures/fake-node.ts';
 import type { Logger } from 'pino';
-import { type Clock, systemClock } from '../clock.ts';
 import type { Member } from '../contracts/node-api.ts';
 import { type ListeningServer, listen } from '../http/listen.ts';
 import { IdentitySigner } from '../identity/identity.ts';
 import { fixedKey } from '../identity/identity-keys.fixture.ts';
 import { scopes } from '../identity/scopes.ts';
-import { SeededRandom } from '../random.ts';
+import { type Clock, systemClock } from '../ports/clock.ts';
+import { SeededRandom } from '../ports/random.ts';
 import type { Caller } from './caller.ts';
 import type { CallObserver } from './cluster-calls.ts';
 import { ClusterClient } from './cluster-client.ts';

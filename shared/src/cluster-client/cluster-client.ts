@@ -14,7 +14,7 @@ import {
 import type { MessageProof } from '../contracts/proof.ts';
 import type { PublishRequestInput, PublishResponse } from '../contracts/publish.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
-import type { Stoppable } from '../lifecycle.ts';
+import type { Stoppable } from '../process/lifecycle.ts';
 import { hasAllKeys } from './call.ts';
 import type { Caller } from './caller.ts';
 import { type CallResponse, type CallsOptions, ClusterCalls } from './cluster-calls.ts';

@@ -1,13 +1,13 @@
 import type { Readable } from 'node:stream';
 import { ZodError } from 'zod';
-import { type Backoff, jitteredBackoffMs } from '../backoff.ts';
-import { compiledIfBusy } from '../compiled-schema.ts';
+import { compiledIfBusy } from '../contracts/compiled-schema.ts';
 import { encodeRequest } from '../contracts/encode-request.ts';
 import { tokenSchema } from '../contracts/identifiers.ts';
 import { type Message, messageSchema } from '../contracts/message.ts';
 import { type ErasedMessage, erasedMessageSchema } from '../contracts/node-api.ts';
 import type { RequestOf } from '../contracts/operations.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
+import { type Backoff, jitteredBackoffMs } from '../resilience/backoff.ts';
 import type { Caller } from './caller.ts';
 import type { ClusterCalls } from './cluster-calls.ts';
 import { eventBatches } from './event-stream.ts';

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { inspect } from 'node:util';
 import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
-import { systemClock } from '../clock.ts';
+import { systemClock } from '../ports/clock.ts';
 import { NodeChannel } from './node-channel.ts';
 
 function channelTo(t, port) {

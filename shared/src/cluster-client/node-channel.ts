@@ -1,5 +1,4 @@
 import { LRUCache } from 'lru-cache';
-import type { Clock } from '../clock.ts';
 import type { MemberState } from '../contracts/node-api.ts';
 import { streamKeepAliveMs } from '../contracts/node-api.ts';
 import { HostWatch } from '../http/host-watch.ts';
@@ -7,6 +6,7 @@ import type { MutualTls } from '../http/mutual-tls.ts';
 import { connector } from '../http-client/connector.ts';
 import { HttpClient } from '../http-client/http-client.ts';
 import { StreamedCall, type StreamedResponse } from '../http-client/streamed-call.ts';
+import type { Clock } from '../ports/clock.ts';
 import { HungNodeWatch } from './hung-node-watch.ts';
 import { type ChannelRequest, type ChannelResponse, JsonCall } from './json-call.ts';
 import { failureOf, NodeFailure } from './node-failure.ts';

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { until } from '@grapevine/test/fixtures/until.ts';
-import { ManualClock } from '../clock.ts';
-import { SeededRandom } from '../random.ts';
+import { ManualClock } from '../ports/clock.ts';
+import { SeededRandom } from '../ports/random.ts';
 import { ada, clientFor, startScriptedNode } from './cluster-client.fixture.ts';
 import { NodeDirectory } from './node-directory.ts';
 

@@ -1,8 +1,8 @@
 import { hash } from 'node:crypto';
-import type { Clock } from '../clock.ts';
 import type { Member, MembersResponse } from '../contracts/node-api.ts';
 import type { MutualTls } from '../http/mutual-tls.ts';
-import type { Random } from '../random.ts';
+import type { Clock } from '../ports/clock.ts';
+import type { Random } from '../ports/random.ts';
 import type { CallOptions } from './call.ts';
 import { NodeChannel } from './node-channel.ts';
 import { NotAccepted } from './node-failure.ts';

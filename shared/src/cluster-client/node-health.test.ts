@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ManualClock } from '../clock.ts';
+import { ManualClock } from '../ports/clock.ts';
 import { NodeHealth } from './node-health.ts';
 
 test('a failing node gets no calls for a time that doubles up to a limit', () => {

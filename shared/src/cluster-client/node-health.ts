@@ -1,6 +1,6 @@
-import { backoffMs } from '../backoff.ts';
-import { Breaker } from '../breaker.ts';
-import type { Clock } from '../clock.ts';
+import type { Clock } from '../ports/clock.ts';
+import { backoffMs } from '../resilience/backoff.ts';
+import { Breaker } from '../resilience/breaker.ts';
 
 /**
  * Time for which a node gets no calls after a failure. A recovered node gets its first call after `maxMs` at the latest; a hung one causes one

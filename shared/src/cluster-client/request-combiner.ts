@@ -1,11 +1,11 @@
-import type { Clock, Timer } from '../clock.ts';
-import { compiledIfBusy } from '../compiled-schema.ts';
+import { compiledIfBusy } from '../contracts/compiled-schema.ts';
 import { identityHeader } from '../contracts/headers.ts';
 import { limits } from '../contracts/limits.ts';
 import { operations } from '../contracts/operations.ts';
 import { publishBatchResponseSchema } from '../contracts/publish-batch.ts';
 import { requestIdHeader } from '../http/problem-handler.ts';
-import { parseTraceparent, sampledFlag, traceparentHeader } from '../tracing/traceparent.ts';
+import type { Clock, Timer } from '../ports/clock.ts';
+import { parseTraceparent, sampledFlag, traceparentHeader } from '../telemetry/tracing/traceparent.ts';
 import type { ChannelRequest, ChannelResponse } from './json-call.ts';
 import { NodeFailure } from './node-failure.ts';
 

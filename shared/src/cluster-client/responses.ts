@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { compiledIfBusy } from '../compiled-schema.ts';
+import { compiledIfBusy } from '../contracts/compiled-schema.ts';
 import type { ErrorCode } from '../errors/catalogue.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
 import { errorFromProblem } from '../errors/problem.ts';

@@ -3,7 +3,7 @@ import { covers, decodeToken, type Vector } from '../contracts/consistency-token
 import { type ChangesEvent, changesEventSchema } from '../contracts/node-api.ts';
 import { operations } from '../contracts/operations.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
-import type { Stoppable } from '../lifecycle.ts';
+import type { Stoppable } from '../process/lifecycle.ts';
 import type { Caller } from './caller.ts';
 import type { ClusterCalls } from './cluster-calls.ts';
 import { parseEventStream } from './event-stream.ts';

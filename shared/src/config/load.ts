@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
 import { isMap, isNode, isScalar, isSeq } from 'yaml';
 import type { z } from 'zod';
-import { decodeText } from '../decode-text.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
-import { parseWritten } from '../parse-written.ts';
-import { type Position, parseYaml } from '../parse-yaml.ts';
+import { decodeText } from '../files/decode-text.ts';
+import { type Position, parseYaml } from '../files/parse-yaml.ts';
+import { parseWritten } from './parse-written.ts';
 import { type Config, configSchema } from './schema.ts';
 
 const environmentPrefix = 'GRAPEVINE_';

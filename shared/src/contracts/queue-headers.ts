@@ -1,7 +1,8 @@
 /** Headers of messages that work queues read or write. */
-import { nameHash } from '../name-hash.ts';
+
 import { expected } from './expected.ts';
 import { isMoment } from './moment.ts';
+import { nameHash } from './name-hash.ts';
 import { nextRunMs, type Repetition } from './repetition.ts';
 import { longestTopicName } from './topic-name.ts';
 

@@ -4,8 +4,8 @@ import { test } from 'node:test';
 import { CertificateAuthority } from '@grapevine/test/fixtures/certificates.ts';
 import { recordingLog } from '@grapevine/test/fixtures/recording-log.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
-import { ManualClock } from '../clock.ts';
-import { createMetrics } from '../metrics.ts';
+import { ManualClock } from '../ports/clock.ts';
+import { createMetrics } from '../telemetry/metrics.ts';
 import { expiryOf, watchCertificateExpiry } from './certificate-expiry.ts';
 import { MutualTls } from './mutual-tls.ts';
 

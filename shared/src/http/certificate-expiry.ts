@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import type { SecureContextOptions } from 'node:tls';
 import type { Logger } from 'pino';
 import { Gauge, type Registry } from 'prom-client';
-import type { Clock } from '../clock.ts';
+import type { Clock } from '../ports/clock.ts';
 
 /** So long before its end a certificate is warned of, in milliseconds: two weeks, as the alert does. */
 const warnBeforeMs = 14 * 86_400_000;

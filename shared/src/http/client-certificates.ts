@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
+import { definedOnly } from '../cluster-client/defined-only.ts';
 import type { ClientTlsConfig } from '../config/schema.ts';
-import { definedOnly } from '../defined-only.ts';
 import { decodePem, requireCertificates, requireKeyPair } from './pem.ts';
 
 /** Certificates as Node's `tls.connect` takes them. */

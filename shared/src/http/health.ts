@@ -3,8 +3,8 @@ import type { Registry } from 'prom-client';
 import { identityHeader } from '../contracts/headers.ts';
 import type { IdentityVerifier } from '../identity/identity.ts';
 import { verifyGateway } from '../identity/verify-gateway.ts';
-import { serveMetrics } from '../metrics.ts';
-import { release } from '../release.ts';
+import { release } from '../process/release.ts';
+import { serveMetrics } from '../telemetry/metrics.ts';
 
 /** Serves `/healthz`: the process runs, and this is its release. */
 export function serveHealth(_request: unknown, response: ServerResponse): void {

@@ -2,9 +2,9 @@ import type { Server } from 'node:http';
 import { type AddressInfo, Server as NetServer } from 'node:net';
 import { setImmediate as eventLoopRound } from 'node:timers/promises';
 import { Server as TlsServer } from 'node:tls';
-import type { Stoppable } from '../lifecycle.ts';
-import { listenFailure } from '../listen-failure.ts';
+import type { Stoppable } from '../process/lifecycle.ts';
 import { supportHalfClose } from './half-close.ts';
+import { listenFailure } from './listen-failure.ts';
 
 export interface ListenOptions {
   /** For messages and metrics, such as `gateway` or `node-1 HTTP`. */

@@ -2,9 +2,9 @@ import type { LookupFunction } from 'node:net';
 import { createSecureContext, type SecureContextOptions } from 'node:tls';
 import type { Logger } from 'pino';
 import { buildConnector } from 'undici';
+import { WatchedFiles } from '../files/watched-files.ts';
 import { PeerClients, type PeerFetch } from '../http-client/peer-fetch.ts';
-import type { Stoppable } from '../lifecycle.ts';
-import { WatchedFiles } from '../watched-files.ts';
+import type { Stoppable } from '../process/lifecycle.ts';
 import { decodePem, requireCertificates, requireKeyPair } from './pem.ts';
 
 /** PEM files. The same authority signs the certificates of all nodes and BFFs. */

@@ -1,6 +1,6 @@
 import type { Logger } from 'pino';
 import { Histogram, type Registry } from 'prom-client';
-import type { Clock } from '../clock.ts';
+import type { Clock } from '../ports/clock.ts';
 import type { Middleware } from './bff-server.ts';
 import { RequestLog } from './request-log.ts';
 

@@ -1,5 +1,5 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
-import { decodeText } from '../decode-text.ts';
+import { decodeText } from '../files/decode-text.ts';
 
 const begin = /-----BEGIN (?:TRUSTED |X509 )?CERTIFICATE-----/g;
 const whole = /-----BEGIN ((?:TRUSTED |X509 )?CERTIFICATE)-----[^-]+-----END \1-----/g;

@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Logger } from 'pino';
-import type { Clock } from '../clock.ts';
-import { loggedMs, loggedPath } from '../logging.ts';
+import type { Clock } from '../ports/clock.ts';
+import { loggedMs, loggedPath } from '../telemetry/logging.ts';
 import { requestIdOf } from './problem-handler.ts';
 
 /** Logs one line for every finished request. */

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
-import type { Clock } from '../clock.ts';
 import { timeLeftHeader } from '../contracts/headers.ts';
+import type { Clock } from '../ports/clock.ts';
 
 /** Longest accepted time; longer values are reduced to it. No caller waits longer than an hour. */
 const longestMs = 3_600_000;

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { z } from 'zod';
 import { toBase64Url } from '../contracts/base64url.ts';
-import type { Random } from '../random.ts';
+import type { Random } from '../ports/random.ts';
 import { grantedScopeSchema, maxScopesLength } from './scopes.ts';
 
 const idBytes = 8;

@@ -1,7 +1,7 @@
 import type { Logger } from 'pino';
-import type { Clock } from '../clock.ts';
 import type { Config } from '../config/schema.ts';
 import { MutualTls } from '../http/mutual-tls.ts';
+import type { Clock } from '../ports/clock.ts';
 import { IdentitySigner, IdentityVerifier } from './identity.ts';
 import { KeyFile } from './key-file.ts';
 

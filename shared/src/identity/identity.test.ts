@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { createHmac } from 'node:crypto';
 import { describe, it } from 'node:test';
-import { ManualClock } from '../clock.ts';
+import { ManualClock } from '../ports/clock.ts';
 import { type Audience, type Identity, IdentitySigner, IdentityVerifier } from './identity.ts';
 import { fixedKey } from './identity-keys.fixture.ts';
 import { type IdentityKeys, identityKeyOf } from './identity-keys.ts';

@@ -1,8 +1,8 @@
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
-import type { Clock } from '../clock.ts';
 import { fromBase64Url, toBase64Url } from '../contracts/base64url.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
+import type { Clock } from '../ports/clock.ts';
 import type { IdentityKeys } from './identity-keys.ts';
 import { decodePayload, encodePayload } from './identity-payload.ts';
 import { type GrantedScope, isTopicScope, type Scope } from './scopes.ts';

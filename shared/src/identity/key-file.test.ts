@@ -5,7 +5,7 @@ import { type TestContext, test } from 'node:test';
 import { recordingLog } from '@grapevine/test/fixtures/recording-log.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
-import { systemClock } from '../clock.ts';
+import { systemClock } from '../ports/clock.ts';
 import { IdentitySigner, IdentityVerifier } from './identity.ts';
 import { fixedKey } from './identity-keys.fixture.ts';
 import { identityKeyOf } from './identity-keys.ts';

@@ -1,9 +1,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Logger } from 'pino';
-import type { Clock } from '../clock.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
-import type { Stoppable } from '../lifecycle.ts';
-import { WatchedFiles } from '../watched-files.ts';
+import { WatchedFiles } from '../files/watched-files.ts';
+import type { Clock } from '../ports/clock.ts';
+import type { Stoppable } from '../process/lifecycle.ts';
 import { type IdentityKeys, identityKeyOf, type KeyPurpose } from './identity-keys.ts';
 import { type ActiveKeys, KeyRotation } from './key-rotation.ts';
 import { parsePassphrases } from './passphrases.ts';

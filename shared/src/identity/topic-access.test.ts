@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { matchesTopic } from '../contracts/topic-pattern.ts';
-import { SeededRandom } from '../random.ts';
+import { SeededRandom } from '../ports/random.ts';
 import { TopicAccess, topicAccess } from './topic-access.ts';
 
 const reader = (...scopes) => topicAccess({ subject: 'ada', scopes }, 'messages:read');

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { SeededRandom } from '../random.ts';
+import { SeededRandom } from '../ports/random.ts';
 import { Frontier } from './frontier.ts';
 import type { NodeId } from './geometry.ts';
 import { peaks } from './geometry.ts';

@@ -1,6 +1,6 @@
 import type { Logger } from 'pino';
 import { GrapevineError } from '../errors/grapevine-error.ts';
-import { WatchedFiles } from '../watched-files.ts';
+import { WatchedFiles } from '../files/watched-files.ts';
 import { distinctPeers, type PeerAddress, parsePeerAddress, samePeers } from './peer-address.ts';
 import type { PeerRegistry, PeersListener } from './peer-registry.ts';
 

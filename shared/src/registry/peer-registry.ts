@@ -1,4 +1,4 @@
-import type { Stoppable } from '../lifecycle.ts';
+import type { Stoppable } from '../process/lifecycle.ts';
 import type { PeerAddress } from './peer-address.ts';
 
 export type PeersListener = (peers: readonly PeerAddress[]) => void;

@@ -5,12 +5,12 @@
 
 import { createServer, type RequestListener } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { systemClock } from '@grapevine/shared/clock.ts';
 import { encodeCursor } from '@grapevine/shared/contracts/cursor.ts';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import type { MessagesResponse } from '@grapevine/shared/contracts/node-api.ts';
 import { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
 import { hlcFromHex, hlcMs } from '@grapevine/shared/log/hlc.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { Pool } from 'undici';
 import { z } from 'zod';
 import { readIdentityKey } from '../../fixtures/key-files.ts';

@@ -1,11 +1,11 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { systemClock } from '@grapevine/shared/clock.ts';
 import type { ChannelRequest } from '@grapevine/shared/cluster-client/json-call.ts';
 import { NodeChannel } from '@grapevine/shared/cluster-client/node-channel.ts';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import type { LeaseResponse, WorkResponse } from '@grapevine/shared/contracts/queue-api.ts';
 import { type Identity, IdentitySigner } from '@grapevine/shared/identity/identity.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { NodeFamily, type NodeProcess } from '../../e2e/node-process.ts';
 import { freeBasePort } from '../../fixtures/free-base-port.ts';
 import { readIdentityKey } from '../../fixtures/key-files.ts';

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { PublishResult } from '@grapevine/shared/contracts/publish.ts';
-import type { Random } from '@grapevine/shared/random.ts';
+import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { NodeApi } from '../node-api.ts';
 
 /** Number of nodes that must have a message before it counts as acknowledged. */

@@ -1,6 +1,6 @@
 import { rm } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Random } from '@grapevine/shared/random.ts';
+import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { NodeFamily, NodeProcess } from '../node-process.ts';
 import { fairWeather, type ProxyNetwork, storm, type Weather } from './proxy-network.ts';
 

@@ -1,7 +1,7 @@
 import { createSocket, type Socket as UdpSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
-import type { Random } from '@grapevine/shared/random.ts';
+import type { Random } from '@grapevine/shared/ports/random.ts';
 
 /** How datagrams are treated. Shares are from 0 to 1; a wide range of delays reorders datagrams. */
 export interface Weather {

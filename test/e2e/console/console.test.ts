@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { connect } from '@grapevine/client/connect.ts';
-import { JobRejected, RetryLater } from '@grapevine/client/job.ts';
+import { JobRejected, RetryLater } from '@grapevine/client/queues/job.ts';
 import type { PublishResponse } from '@grapevine/shared/contracts/publish.ts';
-import { release } from '@grapevine/shared/release.ts';
+import { release } from '@grapevine/shared/process/release.ts';
 import type { Browser } from 'playwright-core';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { type Cluster, startCluster, stopCluster } from '../cluster.ts';

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { systemClock } from '@grapevine/shared/clock.ts';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import { catalogue } from '@grapevine/shared/errors/catalogue.ts';
 import { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
 import { scopes } from '@grapevine/shared/identity/scopes.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { z } from 'zod';
 import { readIdentityKey } from '../../fixtures/key-files.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';

@@ -18,7 +18,7 @@ export const timeout = 120_000;
 export type Examples = Awaited<ReturnType<typeof startExamples>>;
 
 export async function startExamples(resources: AsyncDisposableStack, options: Omit<ClusterOptions, 'dataDir'> = {}) {
-  // What examples/README.md says to run first in a checkout.
+  // What docs/examples/README.md says to run first in a checkout.
   await promisify(execFile)('npm', ['run', 'prepare'], { cwd: root });
   const { path: dataDir } = resources.use(await temporaryFolder());
   const site = await startSite(resources);
@@ -46,7 +46,7 @@ export async function startExamples(resources: AsyncDisposableStack, options: Om
 }
 
 async function startSite(resources: AsyncDisposableStack): Promise<string> {
-  const child = spawn(process.execPath, [join(root, 'examples/web/serve.js')], {
+  const child = spawn(process.execPath, [join(root, 'docs/examples/web/serve.js')], {
     env: { ...process.env, PORT: '0' },
     stdio: ['ignore', 'pipe', 'inherit'],
   });

@@ -35,7 +35,7 @@ class Phone implements Disposable {
 
   constructor(topic: string, file: string) {
     const settings = { GRAPEVINE_URL: line.url, GRAPEVINE_TOKEN: cluster.tokens.mobile };
-    this.#child = spawn(process.execPath, [join(root, 'examples/phone/phone.js'), topic, file], {
+    this.#child = spawn(process.execPath, [join(root, 'docs/examples/phone/phone.js'), topic, file], {
       env: { ...process.env, ...settings },
       stdio: ['pipe', 'pipe', 'inherit'],
     });

@@ -1,8 +1,8 @@
 /** Apps like the examples, while servers are killed, tokens expire, and the browser suspends pages. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { systemClock } from '@grapevine/shared/clock.ts';
-import { systemRandom } from '@grapevine/shared/random.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import { z } from 'zod';
 import { secretsDir } from '../../../cli/src/supervisor/plan.ts';
 import { signToken } from '../../../cli/src/tokens/sign-token.ts';

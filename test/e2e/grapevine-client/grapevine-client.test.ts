@@ -17,7 +17,7 @@ import {
   type RefusedMessage,
   type TokenSource,
 } from '@grapevine/client/connect.ts';
-import { connect as connectInNode } from '../../../package/client-for-node.ts';
+import { connect as connectInNode } from '../../../bin/package/client-for-node.ts';
 import { lastingPort } from '../../fixtures/lasting-port.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';

@@ -1,8 +1,8 @@
-import { encodeMessage } from '@grapevine/cluster-node/wire/codec.ts';
-import type { KeyRing } from '@grapevine/cluster-node/wire/key-ring.ts';
-import type { Nudge } from '@grapevine/cluster-node/wire/messages.ts';
-import { Sealer } from '@grapevine/cluster-node/wire/seal.ts';
-import { SeededRandom } from '@grapevine/shared/random.ts';
+import { encodeMessage } from '@grapevine/cluster-node/replication/wire/codec.ts';
+import type { KeyRing } from '@grapevine/cluster-node/replication/wire/key-ring.ts';
+import type { Nudge } from '@grapevine/cluster-node/replication/wire/messages.ts';
+import { Sealer } from '@grapevine/cluster-node/replication/wire/seal.ts';
+import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import fc from 'fast-check';
 import { messages } from '../../fuzz/arbitrary-messages.ts';
 

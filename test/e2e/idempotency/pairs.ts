@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { systemClock } from '@grapevine/shared/clock.ts';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import { requestIdHeader } from '@grapevine/shared/http/problem-handler.ts';
 import { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { z } from 'zod';
 import { freeBasePort } from '../../fixtures/free-base-port.ts';
 import { readIdentityKey } from '../../fixtures/key-files.ts';

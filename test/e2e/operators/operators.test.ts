@@ -5,7 +5,7 @@ import { readFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { after, before, test } from 'node:test';
-import { systemRandom } from '@grapevine/shared/random.ts';
+import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import { exposedLabels } from '../../deploy/exposition.ts';
 import { alertExpressions, dashboardExpressions, unknownNames } from '../../deploy/expressions.ts';
 import { everyProcess, metricsPage } from '../../docs/metrics-page.ts';

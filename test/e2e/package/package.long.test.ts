@@ -72,7 +72,7 @@ test('the libraries work in a strict TypeScript project, and the client library 
   await project.run(node, bundler, 'page.js', '--platform', 'browser', '--minify', '--file', 'bundle.js');
   const { length } = gzipSync(await readFile(join(project.path, 'bundle.js')));
   assert.ok(length > 1_000 && length < 15_000, `${length} bytes compressed`);
-  // Servers such as that of examples/web send the file that Node resolves to browsers.
+  // Servers such as that of docs/examples/web send the file that Node resolves to browsers.
   const forNode = await readFile(join(project.path, 'node_modules/grapevine/dist/client-for-node.js'), 'utf8');
   assert.doesNotMatch(forNode, /^import\b/m);
 });

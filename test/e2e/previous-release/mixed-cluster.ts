@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { systemClock } from '@grapevine/shared/clock.ts';
 import { loadConfig } from '@grapevine/shared/config/load.ts';
 import { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
-import { systemRandom } from '@grapevine/shared/random.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import { type ClusterPlan, type ProcessPlan, planCluster, secretsDir } from '../../../cli/src/supervisor/plan.ts';
 import { makeMissingSecrets } from '../../../cli/src/supervisor/secrets.ts';
 import { freeBasePort } from '../../fixtures/free-base-port.ts';

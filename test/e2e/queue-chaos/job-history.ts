@@ -1,4 +1,4 @@
-import { compareTokens, type Token } from '@grapevine/cluster-node/queues/records.ts';
+import { compareTokens, type Token } from '@grapevine/cluster-node/queues/core/records.ts';
 
 interface Run {
   readonly token: Token;

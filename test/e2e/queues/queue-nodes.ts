@@ -1,8 +1,8 @@
 import { join } from 'node:path';
-import { systemClock } from '@grapevine/shared/clock.ts';
 import { ClusterClient } from '@grapevine/shared/cluster-client/cluster-client.ts';
 import { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
-import { systemRandom } from '@grapevine/shared/random.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import { freeBasePort } from '../../fixtures/free-base-port.ts';
 import { readIdentityKey } from '../../fixtures/key-files.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';

@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import process from 'node:process';
 import { z } from 'zod';
-import { checkoutProgram } from '../../../package/checkout-programs.ts';
+import { checkoutProgram } from '../../../bin/package/checkout-programs.ts';
 
 export interface BffOptions {
   readonly edgeKeyFile: string;

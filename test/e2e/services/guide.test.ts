@@ -88,7 +88,7 @@ test('the Python worker does its jobs, and stops cleanly', async () => {
   const client = new MobileClient(cluster.gateway, cluster.tokens.mobile);
   await client.publish({ topic: 'invoices', body: 'in Python' });
   const env = { ...environment, PYTHONPATH: folder };
-  const child = spawn('/usr/bin/python3', [join(root, 'examples/python/worker.py')], { cwd: folder, env });
+  const child = spawn('/usr/bin/python3', [join(root, 'docs/examples/python/worker.py')], { cwd: folder, env });
   resources.defer(() => void child.kill('SIGKILL'));
   let printed = '';
   for (const output of [child.stdout, child.stderr]) output.on('data', (text) => (printed += String(text)));

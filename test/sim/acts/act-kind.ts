@@ -1,4 +1,4 @@
-import type { Random } from '@grapevine/shared/random.ts';
+import type { Random } from '@grapevine/shared/ports/random.ts';
 import { z } from 'zod';
 import { type Act, milliseconds, type Settings } from '../plan/plan.ts';
 import type { World } from '../world.ts';

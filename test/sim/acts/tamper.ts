@@ -1,5 +1,5 @@
-import type { NodeMessage, Piece } from '@grapevine/cluster-node/wire/messages.ts';
-import type { Random } from '@grapevine/shared/random.ts';
+import type { NodeMessage, Piece } from '@grapevine/cluster-node/replication/wire/messages.ts';
+import type { Random } from '@grapevine/shared/ports/random.ts';
 import { milliseconds, nodeIndex } from '../plan/plan.ts';
 import { actKind } from './act-kind.ts';
 

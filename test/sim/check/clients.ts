@@ -1,8 +1,8 @@
-import { nodeTreeHash } from '@grapevine/cluster-node/crypto/node-tree-hash.ts';
 import type { PublishOutcome } from '@grapevine/cluster-node/publisher.ts';
-import { DataDamage } from '@grapevine/cluster-node/store/damage.ts';
-import type { StoredEntry } from '@grapevine/cluster-node/views/stored-entry.ts';
-import type { Views } from '@grapevine/cluster-node/views/views.ts';
+import { nodeTreeHash } from '@grapevine/cluster-node/replication/crypto/node-tree-hash.ts';
+import { DataDamage } from '@grapevine/cluster-node/storage/store/damage.ts';
+import type { StoredEntry } from '@grapevine/cluster-node/storage/views/stored-entry.ts';
+import type { Views } from '@grapevine/cluster-node/storage/views/views.ts';
 import { decodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { toHex } from '@grapevine/shared/log/bytes.ts';

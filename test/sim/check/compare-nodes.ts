@@ -1,4 +1,4 @@
-import { nodeTreeHash } from '@grapevine/cluster-node/crypto/node-tree-hash.ts';
+import { nodeTreeHash } from '@grapevine/cluster-node/replication/crypto/node-tree-hash.ts';
 import type { Comparison, OriginComparison } from '@grapevine/shared/contracts/node-api.ts';
 import { toHex } from '@grapevine/shared/log/bytes.ts';
 import { compareHeads } from '@grapevine/shared/log/compare-heads.ts';

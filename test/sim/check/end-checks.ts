@@ -1,9 +1,9 @@
-import { nodeTreeHash } from '@grapevine/cluster-node/crypto/node-tree-hash.ts';
-import { Problems } from '@grapevine/cluster-node/fsck/problems.ts';
 import { checkData } from '@grapevine/cluster-node/fsck.ts';
-import type { StoredEntry } from '@grapevine/cluster-node/views/stored-entry.ts';
-import type { Views } from '@grapevine/cluster-node/views/views.ts';
-import { decodeSegment } from '@grapevine/cluster-node/wire/segment.ts';
+import { Problems } from '@grapevine/cluster-node/integrity/fsck/problems.ts';
+import { nodeTreeHash } from '@grapevine/cluster-node/replication/crypto/node-tree-hash.ts';
+import { decodeSegment } from '@grapevine/cluster-node/replication/wire/segment.ts';
+import type { StoredEntry } from '@grapevine/cluster-node/storage/views/stored-entry.ts';
+import type { Views } from '@grapevine/cluster-node/storage/views/views.ts';
 import { toHex } from '@grapevine/shared/log/bytes.ts';
 import { hlcToHex } from '@grapevine/shared/log/hlc.ts';
 import { Frontier } from '@grapevine/shared/merkle/frontier.ts';

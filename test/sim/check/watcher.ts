@@ -1,11 +1,15 @@
-import type { MembershipNotice, RejectionCause, ReplicaEffect } from '@grapevine/cluster-node/core/events.ts';
+import type {
+  MembershipNotice,
+  RejectionCause,
+  ReplicaEffect,
+} from '@grapevine/cluster-node/replication/core/events.ts';
 import {
   everyOrigin,
   type MemberDigest,
   type NodeMessage,
   type PullResponse,
-} from '@grapevine/cluster-node/wire/messages.ts';
-import { segmentFirstSeq, segmentHeadSize } from '@grapevine/cluster-node/wire/segment.ts';
+} from '@grapevine/cluster-node/replication/wire/messages.ts';
+import { segmentFirstSeq, segmentHeadSize } from '@grapevine/cluster-node/replication/wire/segment.ts';
 import { ByteReader, toHex } from '@grapevine/shared/log/bytes.ts';
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import type { SimNode } from '../sim-node.ts';

@@ -1,4 +1,4 @@
-import type { Random } from '@grapevine/shared/random.ts';
+import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { NodeLoop } from '../node-loop.ts';
 import type { DiskSchedule } from './node-disk.ts';
 

@@ -6,10 +6,10 @@
 import type { Mutant } from './mutant.ts';
 import { queueMutants } from './queue-mutants.ts';
 
-const core = 'cluster-node/src/core';
-const wire = 'cluster-node/src/wire';
-const views = 'cluster-node/src/views';
-const closed = 'cluster-node/src/closed-logs';
+const core = 'cluster-node/src/replication/core';
+const wire = 'cluster-node/src/replication/wire';
+const views = 'cluster-node/src/storage/views';
+const closed = 'cluster-node/src/replication/closed-logs';
 
 export const mutants: readonly Mutant[] = [
   {
@@ -118,7 +118,7 @@ export const mutants: readonly Mutant[] = [
     name: 'continues its log in a copy of its data folder',
     patches: [
       {
-        file: 'cluster-node/src/data-folder/database-identity.ts',
+        file: 'cluster-node/src/storage/data-folder/database-identity.ts',
         find: 'return recorded !== undefined && recorded !== identity;',
         replace: 'return false;',
       },
@@ -293,12 +293,12 @@ export const mutants: readonly Mutant[] = [
     name: 'reuses a boot epoch',
     patches: [
       {
-        file: 'cluster-node/src/data-folder/boot-epoch.ts',
+        file: 'cluster-node/src/storage/data-folder/boot-epoch.ts',
         find: 'Math.max(clock.wallMs(), readLast(path) + 1)',
         replace: 'Math.max(clock.wallMs(), readLast(path))',
       },
     ],
-    caughtBy: { test: 'cluster-node/src/data-folder/boot-epoch.test.ts' },
+    caughtBy: { test: 'cluster-node/src/storage/data-folder/boot-epoch.test.ts' },
   },
   {
     name: 'ignores the incarnation of a member record',
@@ -343,7 +343,7 @@ export const mutants: readonly Mutant[] = [
         replace: 'if (record === undefined) {',
       },
     ],
-    caughtBy: { test: 'cluster-node/src/damage/scrubber.test.ts' },
+    caughtBy: { test: 'cluster-node/src/integrity/damage/scrubber.test.ts' },
   },
   {
     name: 'reports lag as a fork',
@@ -360,23 +360,23 @@ export const mutants: readonly Mutant[] = [
     name: "repairs with a segment without its origin's signature",
     patches: [
       {
-        file: 'cluster-node/src/damage/repair-segment.ts',
+        file: 'cluster-node/src/integrity/damage/repair-segment.ts',
         find: "if (!checks.verifier.verify(head)) throw refused(record, 'the signature of its head is not valid');",
         replace: '',
       },
     ],
-    caughtBy: { test: 'cluster-node/src/damage/scrubber.test.ts' },
+    caughtBy: { test: 'cluster-node/src/integrity/damage/scrubber.test.ts' },
   },
   {
     name: 'leaves damaged segments in service',
     patches: [
       {
-        file: 'cluster-node/src/damage/apply-finding.ts',
+        file: 'cluster-node/src/integrity/damage/apply-finding.ts',
         find: "  batch.delete('segments', key);\n",
         replace: '',
       },
     ],
-    caughtBy: { test: 'cluster-node/src/damage/repairs.test.ts' },
+    caughtBy: { test: 'cluster-node/src/integrity/damage/repairs.test.ts' },
   },
   {
     name: 'accepts the erased form of messages that others still have',
@@ -393,7 +393,7 @@ export const mutants: readonly Mutant[] = [
     name: 'erases a message without its copies',
     patches: [
       {
-        file: 'cluster-node/src/views/requested-erasures.ts',
+        file: 'cluster-node/src/storage/views/requested-erasures.ts',
         find: 'ids.flatMap((id) => views.copiesOf(id))',
         replace: 'ids',
       },
@@ -404,7 +404,7 @@ export const mutants: readonly Mutant[] = [
     name: 'shows the next message with the key of an erased one only later',
     patches: [
       {
-        file: 'cluster-node/src/views/indexed-log-store.ts',
+        file: 'cluster-node/src/storage/views/indexed-log-store.ts',
         find: 'if (!this.erasures.any) return [];',
         replace: 'if (this !== undefined) return [];',
       },
@@ -437,12 +437,12 @@ export const mutants: readonly Mutant[] = [
     name: 'does not show bodies that a repaired segment restores',
     patches: [
       {
-        file: 'cluster-node/src/damage/repair-segment.ts',
+        file: 'cluster-node/src/integrity/damage/repair-segment.ts',
         find: '  showReturned(batch, found);\n',
         replace: '',
       },
     ],
-    caughtBy: { test: 'cluster-node/src/damage/scrubber.test.ts' },
+    caughtBy: { test: 'cluster-node/src/integrity/damage/scrubber.test.ts' },
   },
   {
     name: 'starts each digest of members at the same member',

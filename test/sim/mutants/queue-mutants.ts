@@ -1,6 +1,6 @@
 import type { Mutant, Patch } from './mutant.ts';
 
-const queues = 'cluster-node/src/queues';
+const queues = 'cluster-node/src/queues/core';
 
 /** One replacement in a file of the queues. The simulation catches it, unless a test is named. */
 function mutant(name: string, file: string, find: string, replace: string, test?: string): Mutant {
@@ -128,7 +128,7 @@ export const queueMutants: readonly Mutant[] = [
     name: 'runs a replaced job again once its replacement is erased',
     patches: [
       {
-        file: 'cluster-node/src/queue-driver/gone-messages.ts',
+        file: 'cluster-node/src/queues/driver/gone-messages.ts',
         find: 'stored.views.hasEnded(found.id, group) || ',
         replace: '',
       },

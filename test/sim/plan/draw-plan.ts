@@ -1,4 +1,4 @@
-import { type Random, SeededRandom } from '@grapevine/shared/random.ts';
+import { type Random, SeededRandom } from '@grapevine/shared/ports/random.ts';
 import type { ActKind, Drawing } from '../acts/act-kind.ts';
 import { actKindOf, calmFaults, damageFaults, faults, workload } from '../acts/all-acts.ts';
 import { type Act, type Plan, type Settings, usualSettings } from './plan.ts';

@@ -1,4 +1,4 @@
-import type { QueueDisk } from '@grapevine/cluster-node/queues/queue-disk.fixture.ts';
+import type { QueueDisk } from '@grapevine/cluster-node/queues/core/queue-disk.fixture.ts';
 import { fairWeather } from '../network.ts';
 import type { QueueNode } from './queue-node.ts';
 import type { QueueWorld } from './queue-world.ts';

@@ -1,10 +1,10 @@
-import type { Now } from '@grapevine/cluster-node/core/ports.ts';
-import type { QueueEffect, QueueEvent } from '@grapevine/cluster-node/queues/events.ts';
-import { QueueDisk, type SimEntry, type SimMessage } from '@grapevine/cluster-node/queues/queue-disk.fixture.ts';
-import { Queues } from '@grapevine/cluster-node/queues/queues.ts';
-import type { QueueRecord } from '@grapevine/cluster-node/queues/records.ts';
+import type { QueueEffect, QueueEvent } from '@grapevine/cluster-node/queues/core/events.ts';
+import { QueueDisk, type SimEntry, type SimMessage } from '@grapevine/cluster-node/queues/core/queue-disk.fixture.ts';
+import { Queues } from '@grapevine/cluster-node/queues/core/queues.ts';
+import type { QueueRecord } from '@grapevine/cluster-node/queues/core/records.ts';
+import type { Now } from '@grapevine/cluster-node/replication/core/ports.ts';
 import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
-import type { Random } from '@grapevine/shared/random.ts';
+import type { Random } from '@grapevine/shared/ports/random.ts';
 import { NodeLoop } from '../node-loop.ts';
 
 /** Shorter than in a real node, so that a run sees many of them. */

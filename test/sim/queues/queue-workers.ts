@@ -1,5 +1,11 @@
-import type { Delivery, Outcome, QueueEffect, QueueEvent, Settlement } from '@grapevine/cluster-node/queues/events.ts';
-import type { Random } from '@grapevine/shared/random.ts';
+import type {
+  Delivery,
+  Outcome,
+  QueueEffect,
+  QueueEvent,
+  Settlement,
+} from '@grapevine/cluster-node/queues/core/events.ts';
+import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { ChangeChecker } from './change-checker.ts';
 import type { QueueChecker } from './queue-checker.ts';
 import type { QueueNode } from './queue-node.ts';

@@ -1,4 +1,4 @@
-import type { Priority } from '@grapevine/cluster-node/queues/message.ts';
+import type { Priority } from '@grapevine/cluster-node/queues/core/message.ts';
 import { ChangeChecker } from './change-checker.ts';
 import { BrokenPromise } from './queue-checker.ts';
 import { calm, disturb } from './queue-faults.ts';

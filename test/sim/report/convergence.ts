@@ -1,4 +1,4 @@
-import type { ReplicaEffect } from '@grapevine/cluster-node/core/events.ts';
+import type { ReplicaEffect } from '@grapevine/cluster-node/replication/core/events.ts';
 import { usualSettings } from '../plan/plan.ts';
 import type { SimNode } from '../sim-node.ts';
 import { portOf } from '../sim-process.ts';

@@ -1,8 +1,9 @@
 /** bff-web's GraphQL API, the console's only source of data, through the client library. */
-import { Api } from '@grapevine/client/api.ts';
+
 import { GrapevineError } from '@grapevine/client/client-error.ts';
-import { TransportError } from '@grapevine/client/json-request.ts';
-import { Streams } from '@grapevine/client/streams.ts';
+import { Api } from '@grapevine/client/transport/api.ts';
+import { TransportError } from '@grapevine/client/transport/json-request.ts';
+import { Streams } from '@grapevine/client/transport/streams.ts';
 import { z } from 'zod';
 import { token } from './session.ts';
 

@@ -1,4 +1,4 @@
-import { backoffMs } from '@grapevine/shared/backoff.ts';
+import { backoffMs } from '@grapevine/shared/resilience/backoff.ts';
 import { useEffect, useState } from 'preact/hooks';
 import type { z } from 'zod';
 import { apiErrorOf, subscribe } from './graphql.ts';

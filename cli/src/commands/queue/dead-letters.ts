@@ -1,11 +1,11 @@
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type { Command } from 'commander';
 import { z } from 'zod';
+import { gatewayFor } from '../../calls/gateway-client.ts';
+import { addTargetOptions, type TargetOptions } from '../../calls/target.ts';
 import { CommandError } from '../../command-error.ts';
 import type { Context } from '../../context.ts';
 import { exitCodes } from '../../exit-codes.ts';
-import { gatewayFor } from '../../gateway-client.ts';
-import { addTargetOptions, type TargetOptions } from '../../target.ts';
 import { printableJson, printableLine } from '../../terminal/printable.ts';
 import { table } from '../../terminal/table.ts';
 import { wholeNumber } from '../../terminal/whole-number.ts';

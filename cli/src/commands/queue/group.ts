@@ -1,8 +1,8 @@
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { topicSegment } from '@grapevine/shared/contracts/topic-name.ts';
 import { z } from 'zod';
+import type { GatewayClient } from '../../calls/gateway-client.ts';
 import { CommandError } from '../../command-error.ts';
-import type { GatewayClient } from '../../gateway-client.ts';
 
 export const groupHelp = 'the name of the group';
 

@@ -1,9 +1,9 @@
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type { Command } from 'commander';
+import { type GatewayClient, gatewayFor } from '../../calls/gateway-client.ts';
+import { addTargetOptions, type TargetOptions } from '../../calls/target.ts';
 import type { Context } from '../../context.ts';
 import { exitCodes } from '../../exit-codes.ts';
-import { type GatewayClient, gatewayFor } from '../../gateway-client.ts';
-import { addTargetOptions, type TargetOptions } from '../../target.ts';
 import { requireConsent } from '../../terminal/confirm.ts';
 import { parsePastTime } from '../../terminal/past-time.ts';
 import { wholeNumber } from '../../terminal/whole-number.ts';

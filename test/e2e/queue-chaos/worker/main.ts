@@ -4,12 +4,12 @@
  */
 import process from 'node:process';
 import { setTimeout as delay } from 'node:timers/promises';
-import { systemClock } from '@grapevine/shared/clock.ts';
 import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
 import { ClusterClient } from '@grapevine/shared/cluster-client/cluster-client.ts';
 import type { Job } from '@grapevine/shared/contracts/queue-api.ts';
 import { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
-import { systemRandom } from '@grapevine/shared/random.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import { readIdentityKey } from '../../../fixtures/key-files.ts';
 
 const [keyFile = '', group = '', workers = '', ...seeds] = process.argv.slice(2);

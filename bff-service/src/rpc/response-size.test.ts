@@ -1,0 +1,41 @@
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import { toBinary } from '@bufbuild/protobuf';
+import { MessagesListResponseSchema } from '../generated/grapevine/v1/messages_pb.ts';
+import { type ServiceUnderTest, startServiceUnderTest } from '../service.fixture.ts';
+
+/** What clients of gRPC accept by default. */
+const maxBytes = 4 * 1024 * 1024;
+const count = 30;
+const numbers = Array.from({ length: count }, (_, i) => i);
+const numberOf = (message): number => Number.parseInt(message.body, 10);
+
+let service: ServiceUnderTest;
+before(async () => {
+  service = await startServiceUnderTest();
+  for (const i of numbers) {
+    await service.messages().publish({ message: { topic: 'large', body: `${i}`.padEnd(250_000) } });
+  }
+});
+after(() => service.stop());
+
+for (const [direction, start] of [
+  ['after', ''],
+  ['before', 'end'],
+] as const) {
+  test(`pages of large messages fit into one response by gRPC (${direction})`, async () => {
+    const pages: number[][] = [];
+    for (let next = start; pages.length === 0 || next !== ''; ) {
+      const page = await service.messages('gRPC').list({ topic: 'large', limit: 100, [direction]: next });
+      assert.ok(toBinary(MessagesListResponseSchema, page).length < maxBytes);
+      pages.push(page.messages.map(numberOf));
+      next = page.next;
+    }
+    assert.deepEqual((direction === 'after' ? pages : pages.reverse()).flat(), numbers);
+  });
+}
+
+test('other protocols have no such limit', async () => {
+  const { messages } = await service.messages('connect').list({ topic: 'large', limit: 100 });
+  assert.equal(messages.length, count);
+});

@@ -1,0 +1,85 @@
+import { create } from '@bufbuild/protobuf';
+import { Code, ConnectError } from '@connectrpc/connect';
+import { catalogue, type ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
+import { GrapevineError, toGrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { errorHeaders } from '@grapevine/shared/errors/problem.ts';
+import { type ErrorDetail, ErrorDetailSchema } from '../generated/grapevine/v1/error_pb.ts';
+
+/** Codes for which the HTTP status alone would say too little or the wrong thing. */
+const codes: Partial<Record<ErrorCode, Code>> = {
+  // The client has to continue with its last token; a plain retry would repeat messages.
+  SLOW_READER: Code.Aborted,
+  DATA_DAMAGED: Code.DataLoss,
+  GROUP_IN_USE: Code.FailedPrecondition,
+};
+
+const codesByStatus: Readonly<Record<number, Code>> = {
+  400: Code.InvalidArgument,
+  401: Code.Unauthenticated,
+  403: Code.PermissionDenied,
+  404: Code.NotFound,
+  405: Code.Unimplemented,
+  408: Code.DeadlineExceeded,
+  409: Code.Unavailable,
+  410: Code.NotFound,
+  413: Code.ResourceExhausted,
+  415: Code.InvalidArgument,
+  422: Code.InvalidArgument,
+  429: Code.ResourceExhausted,
+  431: Code.ResourceExhausted,
+  502: Code.Unavailable,
+  503: Code.Unavailable,
+  504: Code.DeadlineExceeded,
+};
+
+/** Errors that the protocols raise themselves. All others of theirs mean that a message is malformed. */
+const protocolErrors: Partial<Record<Code, ErrorCode>> = {
+  [Code.ResourceExhausted]: 'PAYLOAD_TOO_LARGE',
+  [Code.DeadlineExceeded]: 'DEADLINE_EXCEEDED',
+  // The client used a compression that is not supported.
+  [Code.Unimplemented]: 'UNSUPPORTED_MEDIA_TYPE',
+};
+
+/** Longest message in characters. Some quote the request, and gRPC sends them twice in trailers, whose size clients limit. */
+const maxMessage = 1_200;
+
+/** Returns the message that describes `error` in the details of a response. */
+export function errorDetail(error: GrapevineError, requestId = ''): ErrorDetail {
+  const { remedy, retryable } = catalogue[error.code];
+  return create(ErrorDetailSchema, {
+    code: error.code,
+    message: brief(error.message),
+    hint: remedy,
+    retryable,
+    retryAfterSeconds: error.retryAfterSeconds ?? 0,
+    requestId,
+  });
+}
+
+/** Converts any thrown value into the error for the client. Unexpected errors become the `cause`, which is never sent. */
+export function connectErrorOf(thrown: unknown, requestId?: string): ConnectError {
+  if (thrown instanceof ConnectError) {
+    addDetail(thrown, requestId);
+    return thrown;
+  }
+  const error = toGrapevineError(thrown);
+  const code = codes[error.code] ?? codesByStatus[error.status] ?? Code.Internal;
+  const details = [{ desc: ErrorDetailSchema, value: errorDetail(error, requestId) }];
+  return new ConnectError(brief(error.message), code, errorHeaders(error), details, error);
+}
+
+/** Adds details and a cause of the catalogue to an error of a protocol, unless it has them already. */
+export function addDetail(error: ConnectError, requestId?: string): void {
+  if (error.details.length > 0) return;
+  Object.assign(error, { rawMessage: brief(error.rawMessage) });
+  const cause = new GrapevineError(protocolErrors[error.code] ?? 'BAD_REQUEST', error.rawMessage);
+  // The library reports some malformed messages as internal errors.
+  if (cause.code === 'BAD_REQUEST') Object.assign(error, { code: Code.InvalidArgument });
+  error.cause = cause;
+  error.details.push({ desc: ErrorDetailSchema, value: errorDetail(cause, requestId) });
+}
+
+/** gRPC percent-encodes the message, which fails for a lone surrogate. */
+function brief(message: string): string {
+  return (message.length > maxMessage ? `${message.slice(0, maxMessage)}…` : message).toWellFormed();
+}

@@ -1,0 +1,276 @@
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
+import { encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { until } from '@grapevine/test/fixtures/until.ts';
+import { getIntrospectionQuery } from 'graphql';
+import { startWeb, type WebUnderTest } from '../web.fixture.ts';
+import { type CachedResponse, ResponseCache } from './response-cache.ts';
+
+describe('repeated operations', () => {
+  let web: WebUnderTest;
+  before(async () => {
+    web = await startWeb();
+    await until(() => web.changes.live);
+  });
+  after(() => web.stop());
+
+  const page = `query ($topic: String!) { messages(topic: $topic, last: 5) {
+  edges { cursor node { id body seq createdAt headers } } totalCount consistencyToken
+} }`;
+
+  async function publish(topic: string, body: string): Promise<string> {
+    const document = `mutation ($t: String!, $b: String!) { publish(input: { topic: $t, body: $b }) { consistencyToken } }`;
+    const { data, errors, headers } = await web.graph(document, { t: topic, b: body });
+    assert.deepEqual(errors, []);
+    const token = (data?.['publish'] as { consistencyToken: string } | undefined)?.consistencyToken;
+    assert.ok(token !== undefined);
+    assert.equal(headers.get('grapevine-consistency'), token);
+    return token;
+  }
+
+  /** Calls for pages of topics that the nodes have had. */
+  const pageCalls = (): number =>
+    web.cluster.nodes.flatMap(({ requests }) => requests).filter(({ url }) => /^\/v1\/topics\/.*\/messages/.test(url))
+      .length;
+
+  async function read(topic: string, headers: Record<string, string> = {}) {
+    const response = await web.request({
+      method: 'POST',
+      headers: { 'content-type': 'application/json', ...web.identity(), ...headers },
+      body: JSON.stringify({ query: page, variables: { topic } }),
+    });
+    const { data } = (await response.json()) as { data: { messages: { edges: { node: { body: string } }[] } } };
+    return { bodies: data.messages.edges.map(({ node }) => node.body), headers: response.headers };
+  }
+
+  test('a response is cached until its topic changes', async () => {
+    await publish('kept', 'one');
+    const first = await read('kept');
+    await until(() => web.changes.live);
+    const before = pageCalls();
+    const again = await read('kept');
+    assert.deepEqual(again.bodies, ['one']);
+    assert.equal(again.headers.get('grapevine-cost'), first.headers.get('grapevine-cost'));
+    assert.equal(again.headers.get('grapevine-consistency'), first.headers.get('grapevine-consistency'));
+    assert.equal(again.headers.get('content-type'), first.headers.get('content-type'));
+    assert.equal(pageCalls(), before);
+    await publish('other', 'x');
+    assert.deepEqual((await read('kept')).bodies, ['one']);
+    assert.equal(pageCalls(), before);
+    using watch = web.changes.watch(new Set(['kept']));
+    await publish('kept', 'two');
+    await watch.changed(30_000, undefined);
+    assert.deepEqual((await read('kept')).bodies, ['one', 'two']);
+    assert.equal(pageCalls(), before + 1);
+    const metrics = await (await fetch(`${web.url}/metrics`)).text();
+    assert.match(metrics, /grapevine_kept_answers_total\{outcome="hit",.*\} 2/);
+  });
+
+  test('a read with the token of a write includes it, however new it is', async () => {
+    for (let i = 0; i < 50; i++) {
+      const token = await publish('own', `m${i}`);
+      const { bodies } = await read('own', { 'grapevine-consistency': token });
+      assert.equal(bodies.at(-1), `m${i}`);
+    }
+  });
+
+  test('a read after a write that all nodes have includes it, also without a token', async () => {
+    const document =
+      'mutation ($b: String!) { publish(input: { topic: "shown", body: $b, acks: 3 }) { message { id } } }';
+    for (let i = 0; i < 50; i++) {
+      const { data } = await web.graph(document, { b: `m${i}` });
+      const { bodies } = await read('shown');
+      assert.equal(bodies.at(-1), `m${i}`);
+      const published = data?.['publish'] as { readonly message: { readonly id: string } } | undefined;
+      await web.graph('mutation ($id: ID!) { eraseMessage(id: $id, acks: 3) { heldBy } }', {
+        id: published?.message.id,
+      });
+      assert.ok(!(await read('shown')).bodies.includes(`m${i}`));
+    }
+  });
+
+  test('fields that do not depend on topics only are not cached', async () => {
+    await publish('proved', 'x');
+    const proofs = '{ messages(topic: "proved") { edges { node { inclusionProof { treeSize } } } } }';
+    const before = pageCalls();
+    for (const document of [
+      proofs,
+      proofs,
+      '{ messages(topic: "proved") { totalCount } topics { edges { cursor } } }',
+    ]) {
+      assert.deepEqual((await web.graph(document)).errors, []);
+    }
+    assert.equal(pageCalls(), before + 3);
+  });
+
+  test('mutations are never cached, and their fields are executed in order', async () => {
+    const document = `mutation {
+    one: publish(input: { topic: "ordered", body: "1" }) { message { seq } }
+    two: publish(input: { topic: "ordered", body: "2" }) { message { seq } }
+  }`;
+    // More often than it takes until the document is compiled.
+    for (let i = 0; i < 5; i++) assert.deepEqual((await web.graph(document)).errors, []);
+    const { data } = await web.graph('{ messages(topic: "ordered", last: 20) { edges { node { body } } } }');
+    const { edges = [] } = (data?.['messages'] ?? {}) as { edges?: { node: { body: string } }[] };
+    assert.equal(edges.map(({ node }) => node.body).join(''), '12'.repeat(5));
+  });
+
+  test('cached responses require the same scope', async () => {
+    await publish('scoped', 'x');
+    assert.equal((await web.graph(page, { topic: 'scoped' })).status, 200);
+    const { status, errors } = await web.graph(page, { topic: 'scoped' }, { scopes: ['messages:write'] });
+    assert.deepEqual([status, errors[0]?.extensions.code], [403, 'FORBIDDEN']);
+  });
+
+  test('nothing is cached while no node reports changes', async () => {
+    const own = await startWeb(1);
+    try {
+      await until(() => own.changes.live);
+      assert.equal((await own.graph(page, { topic: 't' })).status, 200);
+      await own.cluster.nodes[0]?.stop();
+      await until(() => !own.changes.live);
+      const { errors } = await own.graph(page, { topic: 't' });
+      assert.equal(errors[0]?.extensions.code, 'UNAVAILABLE');
+    } finally {
+      await own.stop();
+    }
+  });
+
+  test('a repeated operation gets the same response when it is compiled or cached', async () => {
+    await publish('alike', 'grüße');
+    const asked: readonly (readonly [string, Record<string, unknown>?])[] = [
+      ['{ __typename }'],
+      ['{ messages(topic: "alike") { edges { node { body createdAt seq headers key } } } }'],
+      [page, { topic: 'alike' }],
+      [page, {}],
+      [page, { topic: 5 }],
+      [page, { topic: 'a b' }],
+      ['{ topic(name: "a b") { name } }'],
+      ['{ good: topic(name: "alike") { count } bad: topic(name: "a b") { count } }'],
+      ['{ constructor: topics { toString: edges { hasOwnProperty: cursor } } }'],
+      [getIntrospectionQuery()],
+      ['{ nope }'],
+      ['{'],
+      ['query A { __typename } query B { __typename }'],
+      [
+        `{ messages(topic: "alike", first: 100) { ${'edges { node { inclusionProof { path } } } '} } topics(first: 100) { edges { node { messages(first: 100) { edges { cursor } } } } } }`,
+      ],
+      ['mutation { publish(input: { topic: "", body: "" }) { heldBy } }'],
+      ['mutation ($b: String!) { publish(input: { topic: "alike", body: $b }) { heldBy } }', { b: 5 }],
+      [
+        'mutation { publish(input: { topic: "alike", body: "x", acks: 1 }) { heldBy idMayChange message { body createdBy: author key } } }',
+      ],
+    ];
+    const accepts = ['application/json', 'application/graphql-response+json'];
+    for (const [query, variables] of asked) {
+      for (const [i, accept] of accepts.entries()) {
+        const headers = { 'content-type': 'application/json', accept, ...web.identity() };
+        const responses: unknown[] = [];
+        // The comment makes it a new document. An unused variable makes it miss the cache, until the last request.
+        for (const unused of [1, 2, 3, 3]) {
+          const body = JSON.stringify({ query: `${query} # ${i}`, variables: { ...variables, unused } });
+          const response = await web.request({ method: 'POST', headers, body });
+          const kept = ['content-type', 'grapevine-cost', 'cache-control', 'allow'].map((name) =>
+            response.headers.get(name),
+          );
+          responses.push({ status: response.status, kept, body: await response.json() });
+        }
+        for (const response of responses) assert.deepEqual(response, responses[0], `${query} ${accept}`);
+      }
+    }
+  });
+
+  test('the cache serves every form of a request, and adds the cost only for clients that ask for it', async () => {
+    await publish('forms', 'x');
+    const request = { query: page, variables: { topic: 'forms' } };
+    const send = (body: object, headers: Record<string, string> = {}): Promise<Response> =>
+      web.request({
+        method: 'POST',
+        headers: { 'content-type': 'application/json', ...web.identity(), ...headers },
+        body: JSON.stringify({ ...request, ...body }),
+      });
+    const withCost = await until(async () => {
+      const before = pageCalls();
+      const response = await send({ extensions: { cost: true } });
+      const result = await response.json();
+      assert.equal(response.headers.get('grapevine-cost'), String(result.extensions.cost.total));
+      return pageCalls() === before && result;
+    });
+    assert.deepEqual(Object.keys(withCost), ['data', 'extensions']);
+    const before = pageCalls();
+    const query = `?${new URLSearchParams({ query: page, variables: JSON.stringify(request.variables), from: 'x' })}/health`;
+    for (const response of [
+      await send({ extensions: { clientLibrary: { name: '@apollo/client' } } }),
+      await send({}, { 'content-type': 'Application/JSON; charset=utf-8' }),
+      await web.request({ headers: web.identity(), query }),
+    ]) {
+      assert.deepEqual(await response.json(), { data: withCost.data });
+    }
+    const events = await (await send({}, { accept: 'text/event-stream' })).text();
+    assert.ok(events.includes(`data: ${JSON.stringify({ data: withCost.data })}\n`), events);
+    assert.equal(pageCalls(), before);
+  });
+
+  test('a compiled query returns the error of an overloaded cluster', async () => {
+    for (const node of web.cluster.nodes)
+      node.failure = new GrapevineError('OVERLOADED', 'Full.', { retryAfterSeconds: 7 });
+    try {
+      const { errors } = await web.graph(page, { topic: 'never/asked' });
+      assert.deepEqual(errors[0]?.extensions, { code: 'OVERLOADED', retryable: true, retryAfter: 7 });
+    } finally {
+      for (const node of web.cluster.nodes) node.failure = undefined;
+    }
+  });
+});
+
+describe('the response cache', () => {
+  const origin = 'a'.repeat(32);
+
+  function response(digest: string, size: number, characters = 10): CachedResponse {
+    const vector = new Map([[origin, size]]);
+    return {
+      json: 'x'.repeat(characters),
+      states: [{ topic: 't', digest, token: encodeToken(vector), vector, writes: 0 }],
+    };
+  }
+
+  test('a response is returned until its topic changes, if it covers the requested token', () => {
+    let standing = 'one';
+    const kept = new ResponseCache({ stands: ({ digest }) => digest === standing });
+    kept.keep('q', response('one', 5));
+    assert.ok(kept.get('q', undefined));
+    assert.equal(kept.get('other', undefined), undefined);
+    assert.ok(kept.get('q', new Map([[origin, 5]])));
+    assert.equal(kept.get('q', new Map([[origin, 6]])), undefined);
+    standing = 'two';
+    assert.equal(kept.get('q', undefined), undefined);
+    kept.keep('q', response('two', 6));
+    assert.ok(kept.get('q', new Map([[origin, 6]])));
+  });
+
+  test('limits the memory: evicts the least recently used response, and does not cache too large ones', () => {
+    const kept = new ResponseCache({ stands: () => true });
+    kept.keep('first', response('one', 1, 200_000));
+    for (let i = 0; i < 300; i++) {
+      kept.keep(`q${i}`, response('one', 1, 200_000));
+      assert.ok(kept.get('first', undefined), 'it is asked for all the time');
+    }
+    assert.ok(kept.bytes <= 32 * 1024 * 1024);
+    assert.equal(kept.get('q0', undefined), undefined);
+    assert.ok(kept.get('q299', undefined));
+    const before = kept.bytes;
+    kept.keep('q299', response('one', 1, 200_000));
+    assert.equal(kept.bytes, before);
+    kept.keep('large', response('one', 1, 300_000));
+    assert.equal(kept.get('large', undefined), undefined);
+  });
+
+  test('counts everything that a response keeps in memory', () => {
+    const kept = new ResponseCache({ stands: () => true });
+    const small = response('one', 1);
+    const vector = new Map(Array.from({ length: 500 }, (_, i) => [String(i).padStart(32, '0'), 1]));
+    kept.keep('q', { ...small, states: [{ ...small.states[0], vector }] });
+    assert.ok(kept.bytes > 500 * 32);
+  });
+});

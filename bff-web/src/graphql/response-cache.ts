@@ -1,0 +1,143 @@
+import type { TopicState } from '@grapevine/shared/cluster-client/topic-changes.ts';
+import { covers, decodeToken, type Vector } from '@grapevine/shared/contracts/consistency-token.ts';
+import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
+import {
+  type DocumentNode,
+  type ExecutionArgs,
+  type ExecutionResult,
+  getOperationAST,
+  OperationTypeNode,
+} from 'graphql';
+import { type GraphQLParams, isAsyncIterable, type Plugin } from 'graphql-yoga';
+import { LRUCache } from 'lru-cache';
+import { type CheckedContext, type Cost, withCost } from '../limits/operation-checks.ts';
+import { standsWithTopics } from '../limits/operation-cost.ts';
+import type { WebMetrics } from '../metrics.ts';
+import type { GraphContext, HttpContext, PageSource, Transport } from './graph-context.ts';
+
+export interface CachedResponse {
+  /** The result without `extensions`, which differ between requests. */
+  readonly json: string;
+  readonly cost: Cost;
+  /** The topics from which it was built, each with a token that covers it. */
+  readonly states: readonly (TopicState & PageSource)[];
+}
+
+/** Whether a topic is unchanged. */
+export interface Standing {
+  stands(state: TopicState): boolean;
+}
+
+/** Memory for all cached responses, in bytes: enough for the pages of thousands of users. */
+const maxBytes = 32 * 1024 * 1024;
+/** Largest response to cache: a page of 100 large messages should not replace a hundred small pages. */
+const maxResponseBytes = 512 * 1024;
+/** Approximate memory of a cached response in addition to its body and key. */
+const overheadBytes = 1_000;
+/** Approximate memory of each origin of a page, in its token and its vector. */
+const originBytes = 150;
+
+/** Caches responses until one of the topics changes from which they were built. The least recently used ones are evicted first. */
+export class ResponseCache {
+  readonly #standing: Standing;
+  readonly #responses = new LRUCache<string, CachedResponse>({
+    maxSize: maxBytes,
+    maxEntrySize: maxResponseBytes,
+    sizeCalculation: bytesOf,
+  });
+
+  constructor(standing: Standing) {
+    this.#standing = standing;
+  }
+
+  get bytes(): number {
+    return this.#responses.calculatedSize;
+  }
+
+  /** Returns the response, if it is still valid and covers `atLeast`. */
+  get(key: string, atLeast: Vector | undefined): CachedResponse | undefined {
+    const cached = this.#responses.get(key);
+    const isValid = (state: TopicState): boolean =>
+      this.#standing.stands(state) && (atLeast === undefined || covers(state.vector, atLeast));
+    return cached?.states.every(isValid) ? cached : undefined;
+  }
+
+  keep(key: string, response: CachedResponse): void {
+    this.#responses.set(key, response);
+  }
+}
+
+function bytesOf({ json, states }: CachedResponse, key: string): number {
+  const origins = states.reduce((sum, { vector }) => sum + vector.size, 0);
+  // Text takes up to two bytes per character.
+  return 2 * (key.length + json.length) + origins * originBytes + overheadBytes;
+}
+
+/**
+ * Caches the responses to queries that depend only on topics, and serves them before their document is parsed. List it after the operation
+ * checks: a response is cached only if its query passed them.
+ */
+export function useResponseCache(
+  cache: ResponseCache,
+  metrics: WebMetrics,
+): Plugin<GraphContext & CheckedContext, HttpContext> {
+  metrics.showCacheSize(() => cache.bytes);
+  return {
+    onParams({ params, context: { transport }, setResult }) {
+      const { consistency } = transport;
+      const atLeast = consistency === undefined ? undefined : decodeToken(consistency);
+      const cached = cache.get(keyOf(transport, params), atLeast);
+      if (cached === undefined) return;
+      metrics.countOperation(OperationTypeNode.QUERY);
+      metrics.countLookUp('hit');
+      transport.reportCost(cached.cost.total);
+      for (const { token } of cached.states) transport.reportToken(token);
+      setResult(withCost(serializedAs(cached.json, {}), params, cached.cost));
+    },
+    onExecute({ args, context, extendContext }) {
+      if (!isCacheable(args)) return undefined;
+      metrics.countLookUp('miss');
+      const { params, cost, reportPage } = context;
+      const { writes } = context.cluster;
+      const states: (TopicState & PageSource)[] = [];
+      extendContext({
+        reportPage(page) {
+          reportPage(page);
+          states.push({ ...page, vector: decodeToken(page.token), writes });
+        },
+      });
+      return {
+        onExecuteDone({ result, setResult }) {
+          if (isAsyncIterable(result) || result.errors !== undefined) return;
+          const json = JSON.stringify({ data: result.data });
+          cache.keep(keyOf(context, params), { json, cost, states });
+          setResult(serializedAs(json, result));
+        },
+      };
+    },
+  };
+}
+
+/** Callers that may read the same topics get the same response. */
+function keyOf({ caller }: Transport, { query, operationName, variables }: GraphQLParams): string {
+  return topicAccess(caller.identity, 'messages:read').key + JSON.stringify([query, operationName, variables]);
+}
+
+const cacheable = new WeakMap<DocumentNode, boolean>();
+
+function isCacheable({ schema, document, operationName }: ExecutionArgs): boolean {
+  if (getOperationAST(document, operationName)?.operation !== 'query') return false;
+  return cacheable.getOrInsertComputed(document, () => standsWithTopics(schema, document));
+}
+
+/** Returns a result that Yoga sends as `json`, with the `extensions` that other plugins give it, instead of serializing its data again. */
+function serializedAs(
+  json: string,
+  result: ExecutionResult,
+): ExecutionResult & { stringify(result: ExecutionResult): string } {
+  return {
+    ...result,
+    stringify: ({ extensions }) =>
+      extensions === undefined ? json : `${json.slice(0, -1)},"extensions":${JSON.stringify(extensions)}}`,
+  };
+}

@@ -1,0 +1,70 @@
+import type { TopicChanges } from '@grapevine/shared/cluster-client/topic-changes.ts';
+import type { BffWebConfig } from '@grapevine/shared/config/schema.ts';
+import { subscribe } from 'graphql';
+import { createYoga, type Plugin, type YogaServerInstance } from 'graphql-yoga';
+import { useHttpParams } from '../http/http-params.ts';
+import { type OpenStreams, useHttpResults } from '../http/http-results.ts';
+import { useOperationChecks } from '../limits/operation-checks.ts';
+import { type PersistedOperations, usePersistedOperations } from '../limits/persisted-operations.ts';
+import type { WebMetrics } from '../metrics.ts';
+import { schema } from '../schema/schema.ts';
+import { useCompiledQueries } from './compiled-queries.ts';
+import { useDocuments } from './documents.ts';
+import { contextOf, type GraphContext, type GraphSources, type Transport } from './graph-context.ts';
+import type { ReportFor } from './graphql-errors.ts';
+import { ResponseCache, useResponseCache } from './response-cache.ts';
+
+export const graphqlPath = '/web/graphql';
+
+export interface YogaParts extends GraphSources {
+  /** Reports changes of topics, which invalidate cached responses. */
+  readonly changes: TopicChanges;
+  readonly persisted: PersistedOperations;
+  readonly streams: OpenStreams;
+  readonly metrics: WebMetrics;
+  readonly reportFor: ReportFor;
+  readonly config: BffWebConfig;
+}
+
+export type Yoga = YogaServerInstance<{ readonly transport: Transport }, GraphContext>;
+
+/** Creates the GraphQL server. Its plugins are listed in the order in which they see a request. */
+export function createGraphQLServer(parts: YogaParts): Yoga {
+  const { config, metrics } = parts;
+  return createYoga<{ readonly transport: Transport }, GraphContext>({
+    schema,
+    graphqlEndpoint: graphqlPath,
+    context: ({ transport }) => contextOf(transport, parts),
+    plugins: [
+      useHttpParams(config.maxRequestBytes),
+      usePersistedOperations(parts.persisted),
+      useDocuments(config),
+      useOperationChecks(config.maxCost, metrics),
+      useResponseCache(new ResponseCache(parts.changes), metrics),
+      useCompiledQueries(),
+      useSubscriptions(parts),
+      useHttpResults(parts.reportFor, parts.streams, config.slowReaderMs),
+    ],
+    // Our plugins read bodies, cache documents and convert errors. The gateway handles CORS, and the router serves pages.
+    parserAndValidationCache: false,
+    multipart: false,
+    maxRequestBodySize: false,
+    maskedErrors: false,
+    logging: false,
+    cors: false,
+    landingPage: false,
+    graphiql: false,
+    // Yoga's health check cannot be turned off, and takes every URL with this ending. No URL ends with a space.
+    healthCheckEndpoint: ' ',
+  });
+}
+
+/** Runs subscriptions by graphql-js, and without the request's deadline: that applies only to the first byte of the response. */
+function useSubscriptions(sources: GraphSources): Plugin<GraphContext> {
+  return {
+    onSubscribe({ context, extendContext, setSubscribeFn }) {
+      extendContext(contextOf({ ...context, caller: { ...context.caller, deadlineMs: undefined } }, sources));
+      setSubscribeFn(subscribe);
+    },
+  };
+}

@@ -1,0 +1,50 @@
+import type { IncomingMessage } from 'node:http';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { problemHeaders, problemOf } from '@grapevine/shared/errors/problem.ts';
+import { readJson } from '@grapevine/shared/http/read-json.ts';
+import type { GraphQLParams, Plugin } from 'graphql-yoga';
+import type { GraphContext, HttpContext } from '../graphql/graph-context.ts';
+import { readToken } from '../schema/page-arguments.ts';
+import { eventStream } from './accepted-types.ts';
+
+const mediaTypes = ['application/json', 'application/graphql+json'];
+
+/**
+ * Reads the body of a POST as `readJson` does, and checks the consistency header. A request that is not GraphQL over HTTP gets a problem
+ * document. A client of event streams gets the error as an event instead, because it would retry a request with an error status.
+ */
+export function useHttpParams(maxBytes: number): Plugin<GraphContext, HttpContext> {
+  return {
+    onRequestParse({ requestParser, setRequestParser, serverContext: { req, transport }, fetchAPI }) {
+      setRequestParser(async (request) => {
+        let body: object | undefined;
+        try {
+          if (request.method === 'POST') body = await readRequest(req, maxBytes);
+          readToken(transport.consistency);
+        } catch (error) {
+          if (!(error instanceof GrapevineError) || transport.resultType === eventStream) throw error;
+          const problem = JSON.stringify(problemOf(error, transport.caller.requestId));
+          return new fetchAPI.Response(problem, { status: error.status, headers: problemHeaders(error) });
+        }
+        return body === undefined ? (requestParser?.(request) ?? {}) : paramsIn(body);
+      });
+    },
+  };
+}
+
+async function readRequest(request: IncomingMessage, maxBytes: number): Promise<object> {
+  const body = await readJson(request, maxBytes, mediaTypes);
+  if (typeof body === 'object' && body !== null && ('query' in body || 'extensions' in body)) return body;
+  throw new GrapevineError(
+    'BAD_REQUEST',
+    'Expected a JSON object with the member query, or extensions that name a persisted one. Batches are not supported.',
+  );
+}
+
+/** Returns the members that GraphQL over HTTP defines; servers must ignore all others. Yoga checks all of them but the operation's name. */
+function paramsIn({ query, variables, operationName, extensions }: GraphQLParams): GraphQLParams {
+  if (operationName != null && typeof operationName !== 'string') {
+    throw new GrapevineError('BAD_REQUEST', `Expected operationName to be a string, found ${typeof operationName}.`);
+  }
+  return { query, variables, operationName: operationName || undefined, extensions } as GraphQLParams;
+}

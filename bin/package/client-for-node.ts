@@ -1,0 +1,19 @@
+/**
+ * `grapevine/client` as Node loads it: with the WebSocket of the package ws for Node 20, which has none. That package is loaded on demand, so that
+ * this bundle also runs in browsers, to which servers send the file that Node resolves.
+ */
+// biome-ignore-all lint/performance: this is an entry of the package.
+import { type ConnectOptions, Grapevine as PortableGrapevine } from '../../client/src/connect.ts';
+
+export * from '../../client/src/connect.ts';
+
+export class Grapevine extends PortableGrapevine {
+  constructor(options: ConnectOptions) {
+    const WebSocket = options.WebSocket ?? globalThis.WebSocket ?? import('ws').then(({ WebSocket }) => WebSocket);
+    super({ ...options, WebSocket });
+  }
+}
+
+export function connect(options: ConnectOptions): Grapevine {
+  return new Grapevine(options);
+}

@@ -1,4 +1,0 @@
-import type { Backoff } from '@grapevine/shared/backoff.ts';
-
-/** The pauses between the attempts of a route. */
-export const routeBackoff: Backoff = { firstMs: 250, maxMs: 10_000 };

@@ -1,4 +1,0 @@
-import { runService } from '@grapevine/shared/run-service.ts';
-import { serviceName, startBridge } from './service.ts';
-
-await runService({ name: serviceName, start: startBridge }, process);

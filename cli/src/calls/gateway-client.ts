@@ -1,0 +1,86 @@
+import { Subscriptions } from '@grapevine/client/reading/subscriptions.ts';
+import { Api, type Call } from '@grapevine/client/transport/api.ts';
+import { Streams } from '@grapevine/client/transport/streams.ts';
+import { parseInput } from '@grapevine/shared/http/parse.ts';
+import { z } from 'zod';
+import type { Context } from '../context.ts';
+import { errorForUser } from './gateway-errors.ts';
+import { findTarget, type Target, type TargetOptions } from './target.ts';
+
+/**
+ * Commands do not retry, because not all of them are safe to repeat. They wait longer than the gateway's own timeouts,
+ * so that the user sees the gateway's reason.
+ */
+const once = { retryForMs: 0, timeoutMs: 45_000 };
+
+export interface FollowOptions {
+  readonly topic: string;
+  readonly since: string;
+  readonly signal: AbortSignal;
+  /** Is called at the beginning of each outage. */
+  readonly onLost: (error: Error) => void;
+}
+
+/** Returns a client for the gateway that the options of a command select. */
+export async function gatewayFor(context: Context, options: TargetOptions): Promise<GatewayClient> {
+  return new GatewayClient(await findTarget(context, options));
+}
+
+/**
+ * The client library as commands use it: responses are checked against a schema, and every failure is a
+ * `GrapevineError` or `CommandError` that includes a remedy.
+ */
+export class GatewayClient {
+  readonly #target: Target;
+
+  constructor(target: Target) {
+    this.#target = target;
+  }
+
+  async graphql<T>(schema: z.ZodType<T>, query: string, variables: object = {}): Promise<T> {
+    const data = await this.#api().graphql(query, variables, once).catch(this.#fail);
+    return parseInput(schema, data, 'the response of the web API', 'UPSTREAM_FAILED');
+  }
+
+  get<T>(schema: z.ZodType<T>, path: string): Promise<T> {
+    return this.call(schema, { method: 'GET', path });
+  }
+
+  post<T>(schema: z.ZodType<T>, path: string, body: object): Promise<T> {
+    return this.call(schema, { method: 'POST', path, body });
+  }
+
+  async delete(path: string): Promise<void> {
+    await this.call(z.unknown(), { method: 'DELETE', path });
+  }
+
+  /** Calls the REST API. */
+  async call<T>(schema: z.ZodType<T>, call: Call): Promise<T> {
+    const body = await this.#api().call(call, once).catch(this.#fail);
+    return parseInput(schema, body, `the response of ${call.path}`, 'UPSTREAM_FAILED');
+  }
+
+  /** Yields the events of a feed (see `Feed` of the library) until `signal` aborts, each once, also after an outage. */
+  async *follow<Event extends { readonly consistencyToken: string }>(
+    schema: z.ZodType<Event>,
+    query: string,
+    { topic, onLost, ...options }: FollowOptions,
+  ): AsyncGenerator<Event, void> {
+    const api = this.#api((error) => error && onLost(errorForUser(error, this.#target.url)));
+    const itemOf = (event: Event): Event => parseInput(schema, event, 'the response of the web API', 'UPSTREAM_FAILED');
+    try {
+      yield* new Subscriptions(api, new Streams(api)).follow({ query, itemOf }, topic, options);
+    } catch (error) {
+      this.#fail(error);
+    }
+  }
+
+  #api(onConnection: (error: Error | undefined) => void = () => undefined): Api {
+    // A redirect would turn a POST into a GET.
+    return new Api({ ...this.#target, onConnection, fetch: (url, init) => fetch(url, { ...init, redirect: 'error' }) });
+  }
+
+  readonly #fail = (error: unknown): never => {
+    throw error instanceof Error ? errorForUser(error, this.#target.url) : error;
+  };
+}

@@ -1,0 +1,72 @@
+import { GrapevineError as LibraryError } from '@grapevine/client/client-error.ts';
+import { TransportError } from '@grapevine/client/transport/json-request.ts';
+import { catalogue, type ErrorCode, isErrorCode } from '@grapevine/shared/errors/catalogue.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { CommandError } from '../command-error.ts';
+import { exitCodes } from '../exit-codes.ts';
+
+/** Errors of a connection that was open, so that the request may have arrived. */
+const closedCodes: ReadonlySet<string | undefined> = new Set(['UND_ERR_SOCKET', 'ECONNRESET']);
+
+/** Errors that say that the cluster or a part of it cannot be reached. */
+const unreachableCodes: ReadonlySet<ErrorCode> = new Set([
+  'UNAVAILABLE',
+  'INTERNAL_AUTH_FAILED',
+  'UPSTREAM_FAILED',
+  'UPSTREAM_TIMEOUT',
+  'OVERLOADED',
+]);
+
+/**
+ * Replaces the catalogue's remedies that are meant for programs, because they mention headers that a terminal does not
+ * show.
+ */
+const remedies: Partial<Record<ErrorCode, string>> = {
+  INVALID_ARGUMENT: '',
+  SCHEMA_INVALID: '',
+  SCHEMA_INCOMPATIBLE: ' Add --force to set the schema all the same.',
+  SCHEMA_MISMATCH: ' `grapevine schema get TOPIC` prints the schema.',
+  RATE_LIMITED: ' Try again in a moment.',
+  OVERLOADED: ' Try again in a moment.',
+  UNAVAILABLE: ' Try again in a moment.',
+  UPSTREAM_FAILED: ' Try again in a moment.',
+  UPSTREAM_TIMEOUT: ' Try again in a moment.',
+};
+
+/** Turns an error of the client library into one that tells the user of a command what to do. Returns others unchanged. */
+export function errorForUser(error: Error, gateway: string): Error {
+  if (error instanceof TransportError) return transportErrorForUser(error, gateway);
+  if (!(error instanceof LibraryError)) return error;
+  if (error.code === 'CONNECTION_FAILED') return new CommandError(error.message, exitCodes.unreachable);
+  const code = isErrorCode(error.code) ? error.code : 'UPSTREAM_FAILED';
+  const remedy = remedies[code] ?? ` ${catalogue[code].remedy}`;
+  return new GrapevineError(code, `${error.message}${remedy}`, { cause: error });
+}
+
+function transportErrorForUser({ failure, url, status, cause }: TransportError, gateway: string): CommandError {
+  if (failure === 'no error code') return new CommandError(`the gateway returned status ${status}.`);
+  if (failure === 'no JSON') {
+    return new CommandError(`${url} returned status ${status} and a body that is not JSON; is it a Grapevine gateway?`);
+  }
+  // `fetch` reports the reason for a failure as its cause.
+  const { code, message } = ((cause as Error).cause ?? cause) as NodeJS.ErrnoException;
+  const reason = failure === 'timeout' ? 'The operation was aborted due to timeout' : message;
+  return new CommandError(
+    failure === 'no response' && !closedCodes.has(code)
+      ? `cannot reach the gateway at ${gateway} (${reason}); start it with \`grapevine up\`, or select another one with --url.`
+      : `no complete response from the gateway at ${gateway} (${reason}); the request may have succeeded.`,
+    exitCodes.unreachable,
+    { cause },
+  );
+}
+
+/** Returns the exit code for `error`. */
+export function exitCodeOf(error: GrapevineError): number {
+  return unreachableCodes.has(error.code) ? exitCodes.unreachable : exitCodes.failed;
+}
+
+/** Whether a retry can succeed: true for every error except a clear rejection. */
+export function isRetryable(error: unknown): boolean {
+  if (error instanceof GrapevineError) return exitCodeOf(error) === exitCodes.unreachable;
+  return !(error instanceof CommandError) || error.exitCode === exitCodes.unreachable;
+}

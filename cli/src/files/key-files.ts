@@ -1,0 +1,54 @@
+/** Files with keys, checked by the rules of the services that read them. */
+import { readFile } from 'node:fs/promises';
+import { basename } from 'node:path';
+import { parseWritten } from '@grapevine/shared/config/parse-written.ts';
+import { decodeText } from '@grapevine/shared/files/decode-text.ts';
+import { maxFileBytes } from '@grapevine/shared/files/watched-files.ts';
+import { describeIssues } from '@grapevine/shared/http/parse.ts';
+import { type ApiKeyEntry, apiKeyFileSchema } from '@grapevine/shared/identity/api-key.ts';
+import { revocationFileSchema } from '@grapevine/shared/identity/revocation-file.ts';
+import { z } from 'zod';
+import { CommandError } from '../command-error.ts';
+import { writePrivateFile } from './private-file.ts';
+
+/** The files that people edit. The gateway checks the keys in `jwks.json` when it imports them. */
+const schemas: Readonly<Record<string, z.ZodType>> = {
+  'api-keys.json': apiKeyFileSchema,
+  'revoked.json': revocationFileSchema,
+  'jwks.json': z.object({ keys: z.array(z.object({ kty: z.string() })).min(1) }),
+};
+
+/** Returns the text of a file in a folder of secrets. Throws `CommandError` if it is invalid. */
+export async function readKeyFile(path: string): Promise<string> {
+  try {
+    const text = decodeText(await readFile(path));
+    const schema = schemas[basename(path)];
+    if (schema !== undefined) parse(schema, text);
+    return text;
+  } catch (cause) {
+    throw new CommandError(`cannot use ${path}: ${(cause as Error).message}.`, 1, { cause });
+  }
+}
+
+/** Adds an entry to a file of API keys. Throws `CommandError`, and leaves the file as it is, if the gateway could not read the result. */
+export async function addApiKeyEntry(path: string, entry: ApiKeyEntry): Promise<void> {
+  try {
+    const { keys } = parse(apiKeyFileSchema, decodeText(await readFile(path)));
+    const text = `${JSON.stringify({ keys: [...keys, entry] }, undefined, 2)}\n`;
+    parse(apiKeyFileSchema, text);
+    await writePrivateFile(path, text);
+  } catch (cause) {
+    const { code, message } = cause as NodeJS.ErrnoException;
+    const remedy = code === 'ENOENT' ? '; `grapevine up` creates this file, --data-dir selects its folder' : '';
+    throw new CommandError(`cannot add an API key to ${path} (${message})${remedy}.`, 1, { cause });
+  }
+}
+
+function parse<Schema extends z.ZodType>(schema: Schema, text: string): z.output<Schema> {
+  if (Buffer.byteLength(text) > maxFileBytes) {
+    throw new Error(`the gateway reads at most ${maxFileBytes} bytes; remove entries that are not needed`);
+  }
+  const parsed = parseWritten(schema, JSON.parse(text));
+  if (parsed.success) return parsed.data;
+  throw new Error(describeIssues(parsed.error.issues));
+}

@@ -1,0 +1,183 @@
+import { errorFrom, type GrapevineError } from '../client-error.ts';
+import { type Draft, draftOf, type PublishOptions } from '../message.ts';
+import type { Subscriptions } from '../reading/subscriptions.ts';
+import type { Api } from '../transport/api.ts';
+import { pause, pauseMs } from '../transport/retry.ts';
+import { browserStorage, type OutboxStorage } from './outbox-storage.ts';
+import { publishDrafts } from './publishing.ts';
+
+/** A message that the cluster refused for good, and why. */
+export interface RefusedMessage {
+  readonly topic: string;
+  readonly body: string;
+  readonly idempotencyKey: string;
+  readonly error: GrapevineError;
+}
+
+export interface OutboxOptions {
+  /** Where messages wait. Browsers have a storage by themselves; React Native's `AsyncStorage` fits as it is. */
+  readonly storage?: OutboxStorage;
+  /** Tells outboxes with the same storage apart: choose one per account. `grapevine-outbox` when absent. */
+  readonly name?: string;
+  /** Receives messages that can never be sent, for example because they are too large. They are logged when it is absent. */
+  readonly onRefused?: (message: RefusedMessage) => void | Promise<void>;
+}
+
+/** Messages in one request: the API's limit. */
+const itemsPerRequest = 100;
+/** Characters of bodies in one request: with escapes and other fields well below the API's limit of 2 MiB. */
+const charactersPerRequest = 256 * 1024;
+/** Digits of the number that keeps stored messages in order: enough for microseconds. */
+const placeDigits = 16;
+
+interface Stored {
+  readonly key: string;
+  readonly draft: Draft;
+}
+
+/**
+ * Messages that were written offline. They are stored first, survive a restart, and are sent in order as soon as the cluster
+ * can be reached. Each has an idempotency key, so that sending it again stores nothing twice. Tabs can share an outbox.
+ */
+export class Outbox {
+  readonly #api: Api;
+  readonly #subscriptions: Subscriptions;
+  readonly #storage: OutboxStorage;
+  readonly #name: string;
+  readonly #onRefused: (message: RefusedMessage) => void | Promise<void>;
+  readonly #closed = new AbortController();
+  /** Sends what other tabs left behind when their user comes to this one. */
+  readonly #wake = (): void => void this.#send();
+  #lastPlace = 0;
+  #sending: Promise<void> | undefined;
+  /** Whether something may have been stored since `#sending` looked for messages. */
+  #isStale = false;
+
+  constructor(
+    api: Api,
+    subscriptions: Subscriptions,
+    { storage, name = 'grapevine-outbox', onRefused = logRefused }: OutboxOptions,
+  ) {
+    if (storage === undefined && globalThis.indexedDB === undefined) {
+      throw new TypeError('This platform has no IndexedDB. Pass a storage to outbox(), for example AsyncStorage.');
+    }
+    this.#api = api;
+    this.#subscriptions = subscriptions;
+    this.#storage = storage ?? browserStorage;
+    this.#name = name;
+    this.#onRefused = onRefused;
+    globalThis.document?.addEventListener('visibilitychange', this.#wake);
+    this.#wake();
+  }
+
+  /** Resolves once the message is stored on this device. It is sent in the background. */
+  async publish(topic: string, body: unknown, options: PublishOptions = {}): Promise<void> {
+    const draft = draftOf(topic, body, options);
+    this.#lastPlace = Math.max(this.#lastPlace + 1, Date.now() * 1_000);
+    const place = String(this.#lastPlace).padStart(placeDigits, '0');
+    // The key at the end tells apart what two tabs store in the same moment.
+    await this.#storage.setItem(`${this.#name}/${place}/${draft.idempotencyKey}`, JSON.stringify(draft));
+    this.#wake();
+  }
+
+  /** How many messages wait to be sent, including those of other tabs. */
+  async size(): Promise<number> {
+    return (await this.#keys()).length;
+  }
+
+  /** Resolves when everything has been sent, or the outbox is closed. */
+  async flushed(): Promise<void> {
+    while (!this.#closed.signal.aborted && (await this.size()) > 0) await this.#send();
+  }
+
+  /** Stops sending. What is stored is sent by the next outbox with the same storage. */
+  close(): void {
+    this.#closed.abort();
+    globalThis.document?.removeEventListener('visibilitychange', this.#wake);
+  }
+
+  /** Resolves when nothing waits any more, or the outbox is closed. */
+  #send(): Promise<void> {
+    this.#isStale = true;
+    this.#sending ??= this.#sendAll();
+    return this.#sending;
+  }
+
+  async #sendAll(): Promise<void> {
+    const { signal } = this.#closed;
+    for (let attempt = 0; this.#isStale && !signal.aborted; ) {
+      try {
+        this.#isStale = false;
+        while (await inOneTab(this.#name, () => this.#sendNext())) attempt = 0;
+      } catch (error) {
+        this.#isStale = true;
+        await pause(pauseMs(attempt++, error), signal).catch(() => undefined);
+      }
+    }
+    this.#sending = undefined;
+  }
+
+  /** Sends the oldest messages in one request. Returns whether there were any. */
+  async #sendNext(): Promise<boolean> {
+    const { signal } = this.#closed;
+    const stored = await this.#next();
+    if (stored.length === 0 || signal.aborted) return false;
+    const items = stored.map(({ draft }) => draft);
+    await this.#subscriptions.started();
+    const results = await publishDrafts(this.#api, items, {}, { signal, retryForMs: 0 });
+    let failure: GrapevineError | undefined;
+    for (const [i, { key, draft }] of stored.entries()) {
+      const { id, error } = results[i] ?? {};
+      if (id === undefined && error?.retryable !== false) {
+        failure = errorFrom(error, 'The message could not be sent.');
+        continue;
+      }
+      if (error !== undefined) await this.#refuse(draft, errorFrom(error, 'The message was refused.'));
+      await this.#storage.removeItem(key);
+    }
+    if (failure !== undefined) throw failure;
+    return true;
+  }
+
+  /** An error of the application's function becomes an uncaught one, and does not stop the outbox. */
+  async #refuse({ topic, body, idempotencyKey }: Draft, error: GrapevineError): Promise<void> {
+    try {
+      await this.#onRefused({ topic, body, idempotencyKey, error });
+    } catch (thrown) {
+      setTimeout(() => {
+        throw thrown;
+      });
+    }
+  }
+
+  /** The oldest messages, as many as one request takes, and at least one. */
+  async #next(): Promise<readonly Stored[]> {
+    const next: Stored[] = [];
+    let characters = 0;
+    for (const key of (await this.#keys()).slice(0, itemsPerRequest)) {
+      const text = await this.#storage.getItem(key);
+      if (text === null) continue;
+      characters += text.length;
+      if (next.length > 0 && characters > charactersPerRequest) break;
+      next.push({ key, draft: JSON.parse(text) });
+    }
+    return next;
+  }
+
+  async #keys(): Promise<readonly string[]> {
+    const keys = await this.#storage.getAllKeys();
+    return keys.filter((key) => key.startsWith(`${this.#name}/`)).sort();
+  }
+}
+
+function logRefused({ topic, error }: RefusedMessage): void {
+  console.error(`A message to ${topic} was refused: ${error.message}`);
+}
+
+/**
+ * Runs `work` in one tab of a browser at a time: two tabs that send the same message at the same moment could store it twice.
+ * Platforms without locks, and pages that were not loaded over HTTPS, run it immediately.
+ */
+function inOneTab<Result>(name: string, work: () => Promise<Result>): Promise<Result> {
+  return globalThis.navigator?.locks === undefined ? work() : navigator.locks.request(name, work);
+}

@@ -1,0 +1,96 @@
+import type { Api } from '../transport/api.ts';
+
+interface Lease {
+  /** Undefined once the job has returned, and only waits for its settlement. */
+  onLost: (() => void) | undefined;
+  /** When it ends, as `Date.now()`. */
+  endsAtMs: number;
+  expiry: ReturnType<typeof setTimeout> | undefined;
+}
+
+/** Extends the leases of a worker's jobs until they are settled, and tells each job if its lease has ended. */
+export class HeldLeases {
+  readonly #api: Api;
+  readonly #group: string;
+  /** By receipt. */
+  readonly #leases = new Map<string, Lease>();
+  readonly #stop = new AbortController();
+  #next: ReturnType<typeof setTimeout> | undefined;
+  /** The numbers of the last call, and of the last one whose response was used. */
+  #sent = 0;
+  #used = 0;
+
+  constructor(api: Api, group: string) {
+    this.#api = api;
+    this.#group = group;
+  }
+
+  get size(): number {
+    return this.#leases.size;
+  }
+
+  /** Calls `onLost` once if the lease ends before the job does. */
+  add(receipt: string, leaseMs: number, onLost: () => void): void {
+    this.#leases.set(receipt, { onLost, endsAtMs: 0, expiry: undefined });
+    this.#renew(receipt, leaseMs);
+    // A third leaves time for several attempts.
+    if (this.#next === undefined) this.#extendAfter(leaseMs / 3, leaseMs / 3);
+  }
+
+  /** The job has returned. If it has blocked the thread, no timer could tell that its lease has ended. */
+  finish(receipt: string): void {
+    const lease = this.#leases.get(receipt);
+    if (lease === undefined) return;
+    if (Date.now() >= lease.endsAtMs) lose(lease);
+    lease.onLost = undefined;
+  }
+
+  delete(receipt: string): void {
+    clearTimeout(this.#leases.get(receipt)?.expiry);
+    this.#leases.delete(receipt);
+  }
+
+  /** Call this after the last lease was deleted. */
+  stop(): void {
+    this.#stop.abort();
+    clearTimeout(this.#next);
+  }
+
+  #extendAfter(ms: number, everyMs: number): void {
+    clearTimeout(this.#next);
+    this.#next = this.#leases.size === 0 ? undefined : setTimeout(() => void this.#extend(everyMs), ms);
+  }
+
+  /** A call without a response does not delay the next one, which gets another connection. It is not aborted, because the server may just be slow. */
+  async #extend(everyMs: number): Promise<void> {
+    this.#extendAfter(everyMs / 2, everyMs);
+    if (this.#leases.size === 0) return;
+    const call = ++this.#sent;
+    const receipts = [...this.#leases.keys()];
+    try {
+      const options = { signal: this.#stop.signal, retryForMs: everyMs / 2 };
+      const response = await this.#api.post('/grapevine.v1.Queues/Extend', { group: this.#group, receipts }, options);
+      if (call < this.#used) return;
+      this.#used = call;
+      const { leaseMs } = response as { leaseMs: readonly number[] };
+      for (const [i, receipt] of receipts.entries()) this.#renew(receipt, leaseMs[i] ?? 0);
+      if (call === this.#sent) this.#extendAfter(everyMs, everyMs);
+    } catch {
+      // The next call may succeed before the leases end.
+    }
+  }
+
+  #renew(receipt: string, leaseMs: number): void {
+    const lease = this.#leases.get(receipt);
+    if (lease === undefined) return;
+    clearTimeout(lease.expiry);
+    lease.endsAtMs = Date.now() + leaseMs;
+    lease.expiry = setTimeout(() => lose(lease), leaseMs);
+  }
+}
+
+function lose(lease: Lease): void {
+  const { onLost } = lease;
+  lease.onLost = undefined;
+  onLost?.();
+}

@@ -1,0 +1,44 @@
+import type { Message } from '../message.ts';
+
+/** Longest time that a job can choose until it is tried again, in milliseconds. */
+const maxDelayMs = 86_400_000;
+
+/** A message that only this worker has. */
+export interface Job<Body = unknown> extends Message<Body> {
+  /** The body as it was published. */
+  readonly text: string;
+  /** The number of this attempt, from 1. */
+  readonly attempt: number;
+  /** Increases with every delivery of the group: a database that remembers the highest one can refuse a worker that was too slow. */
+  readonly fencingToken: bigint;
+  /**
+   * With which the message was published. If a node fails during a publish, and the client repeats it at another node, two jobs can have
+   * the same author and idempotency key. `undefined` for messages without one.
+   */
+  readonly idempotencyKey: string | undefined;
+  /** Aborted when this worker has lost the job, for example because it had no connection for as long as a lease lasts. Another one gets it. */
+  readonly signal: AbortSignal;
+}
+
+/** Throw it in a job that no further attempt can complete. The message moves to the dead-letter topic, `GROUP.dead`. */
+export class JobRejected extends Error {
+  override readonly name = 'JobRejected';
+}
+
+/**
+ * Throw it in a job to choose when it is tried again: within a day, or immediately if `delayMs` is negative. After other errors, the time grows with
+ * each attempt.
+ */
+export class RetryLater extends Error {
+  override readonly name = 'RetryLater';
+  readonly delayMs: number;
+
+  /** Throws `RangeError` for delays of more than a day. */
+  constructor(reason: string, delayMs: number) {
+    super(reason);
+    if (!(delayMs <= maxDelayMs)) {
+      throw new RangeError(`Expected a delay of at most a day, in milliseconds, found ${delayMs}.`);
+    }
+    this.delayMs = Math.max(0, delayMs);
+  }
+}

@@ -1,0 +1,152 @@
+import type { Api } from '../transport/api.ts';
+import type { Job } from './job.ts';
+import { maxConcurrency, Worker } from './worker.ts';
+import { whenAborted } from './worker-signals.ts';
+
+export interface WorkOptions {
+  /** Jobs at the same time: 1 when absent, at most 100. */
+  readonly concurrency?: number;
+  /** Ends the work: no further jobs start, and `work` returns when those in progress are settled. */
+  readonly signal?: AbortSignal;
+  /** Called when the lease of a job ends before the job does. The error says why, and what to do. Default: `console.warn`. */
+  readonly onLeaseLost?: (error: Error, job: Job) => void;
+}
+
+/** Settings of a group. Those that are left out stay as they are. */
+export interface GroupSettings {
+  /** The topics whose messages the group processes, at most 16. Default: the one with its name. */
+  readonly topics?: readonly string[];
+  /** Delivers messages with the same key in order, one at a time. */
+  readonly ordered?: boolean;
+  /** After this many failed attempts, a message moves to the dead-letter topic. Default: 5. */
+  readonly maxAttempts?: number;
+  /** Messages that workers can have at the same time: at most 1,000, which is the default. */
+  readonly maxInFlight?: number;
+  /** While a group is paused, its messages wait. */
+  readonly paused?: boolean;
+  /** A new group skips messages that were published before this time. */
+  readonly skipBefore?: Date;
+}
+
+/** What a group has to do. */
+export interface GroupReport {
+  readonly topics: readonly string[];
+  readonly paused: boolean;
+  /** Messages that are not settled. */
+  readonly depth: number;
+  /** When the oldest of them was published. */
+  readonly oldest: Date | undefined;
+  /** Messages that failed and will be tried again. */
+  readonly retrying: number;
+  /** Messages that failed for good and were not repeated since. */
+  readonly deadLetters: number;
+}
+
+/** Large numbers are texts in JSON. */
+interface GroupFigures {
+  readonly topics: readonly string[];
+  readonly paused: boolean;
+  readonly depth: string;
+  readonly oldestMs: string;
+  readonly retrying: number;
+  readonly deadLetters: string;
+}
+
+/** How long calls about the group retry, in milliseconds: another node delivers it by then. */
+const callForMs = 30_000;
+
+/** The work queue of a group. */
+export class Queue {
+  readonly #api: Api;
+  readonly #group: string;
+  readonly #closed: AbortSignal;
+
+  constructor(api: Api, group: string, closed: AbortSignal) {
+    this.#api = api;
+    this.#group = group;
+    this.#closed = closed;
+  }
+
+  /** Changes how the group works. Topics and order cannot change once it has delivered messages. */
+  async define(settings: GroupSettings, { signal }: Pick<WorkOptions, 'signal'> = {}): Promise<void> {
+    // The API takes 0 for a setting that was left out.
+    for (const name of ['maxAttempts', 'maxInFlight'] as const) {
+      if (settings[name] === 0) throw new RangeError(`Expected ${name} of at least 1, found 0.`);
+    }
+    const { skipBefore, ...rest } = settings;
+    const body = { ...rest, ...(skipBefore === undefined ? {} : { skipBeforeMs: msOf(skipBefore) }) };
+    await this.#call('Define', body, signal);
+  }
+
+  /**
+   * Ends the group: its messages are not delivered any more, and retention can erase them. `work` then throws `NO_GROUP` until the group is defined
+   * again. It starts as a new one.
+   */
+  async remove(): Promise<void> {
+    await this.#call('Remove', {});
+  }
+
+  /** Delivers every message once more that was published since a time. */
+  async replay(since: Date): Promise<void> {
+    await this.#call('Replay', { fromMs: msOf(since) });
+  }
+
+  async inspect({ signal }: Pick<WorkOptions, 'signal'> = {}): Promise<GroupReport> {
+    const report = (await this.#call('Inspect', { limit: 1 }, signal)) as GroupFigures;
+    const oldestMs = Number(report.oldestMs);
+    return {
+      topics: report.topics,
+      paused: report.paused,
+      depth: Number(report.depth),
+      oldest: oldestMs === 0 ? undefined : new Date(oldestMs),
+      retrying: report.retrying,
+      deadLetters: Number(report.deadLetters),
+    };
+  }
+
+  /**
+   * Calls `handle` with one job after another. A job is done when it returns, and is repeated later if it throws; `JobRejected` gives it
+   * up. A job may take hours, and is never delivered again once it is settled, but can be repeated if this process dies. Returns after
+   * `signal` or `close()`; throws `GrapevineError` for errors that retries cannot solve, such as `FORBIDDEN`.
+   */
+  async work<Body = unknown>(
+    handle: (job: Job<Body>) => unknown,
+    { concurrency = 1, signal, onLeaseLost = ({ message }) => console.warn(message) }: WorkOptions = {},
+  ): Promise<void> {
+    // Otherwise, every job would fail until it is a dead letter.
+    if (typeof handle !== 'function') {
+      throw new TypeError(`Expected a function that processes a job, found ${typeof handle}.`);
+    }
+    if (!(Number.isInteger(concurrency) && concurrency >= 1 && concurrency <= maxConcurrency)) {
+      throw new RangeError(`Expected a concurrency from 1 to ${maxConcurrency}, found ${concurrency}.`);
+    }
+    const signals = signal === undefined ? [this.#closed] : [this.#closed, signal];
+    const handlers = { handle: handle as (job: Job) => unknown, onLeaseLost };
+    const stop = new AbortController();
+    const cancels = signals.map((one) => whenAborted(one, () => stop.abort()));
+    try {
+      await new Worker(this.#api, this.#group, handlers, stop).run(concurrency);
+    } finally {
+      for (const cancel of cancels) cancel();
+    }
+  }
+
+  async #call(method: string, body: object, signal = this.#closed): Promise<unknown> {
+    const call = new AbortController();
+    const cancel = whenAborted(signal, () => call.abort(signal.reason));
+    const options = { signal: call.signal, retryForMs: callForMs };
+    try {
+      return await this.#api.post(`/grapevine.v1.Queues/${method}`, { group: this.#group, ...body }, options);
+    } finally {
+      cancel();
+    }
+  }
+}
+
+/** Returns milliseconds since 1970. Throws `RangeError` for an invalid date, which JSON would turn into 1970: a replay would repeat everything. */
+function msOf(time: Date): number {
+  const ms = time.getTime();
+  if (Number.isNaN(ms)) throw new RangeError('Expected a valid date.');
+  // The API has no negative times, and no message is that old.
+  return Math.max(0, ms);
+}

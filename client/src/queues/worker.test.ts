@@ -1,0 +1,158 @@
+import assert from 'node:assert/strict';
+import { getEventListeners } from 'node:events';
+import { test } from 'node:test';
+import { setImmediate as turn } from 'node:timers/promises';
+import { connect } from '../connect.ts';
+
+const message = {
+  id: '1',
+  topic: 'jobs',
+  body: '',
+  contentType: 'text/plain',
+  headers: {},
+  createdAt: '2026-01-01T00:00:00Z',
+};
+const jobOf = (receipt) => ({ message, receipt, fencingToken: '1', attempt: 1, leaseMs: 30_000 });
+/** As the response to a call: none ever comes. */
+const stalls = undefined;
+
+/** Starts a worker. `respond` gets the method and how often it was called. */
+function workerWith(t, respond, handle, token = 'token') {
+  t.mock.timers.enable({ apis: ['setTimeout', 'Date'] });
+  const calls = { Lease: 0, Extend: 0, Settle: 0 };
+  const fetch = (url, { signal }) => {
+    const method = url.replace(/^.*\//, '');
+    const body = respond(method, ++calls[method]);
+    if (body !== stalls)
+      return Promise.resolve(body).then((json) => Response.json(json, { status: json.status ?? 200 }));
+    return new Promise((_resolve, reject) => signal.addEventListener('abort', () => reject(signal.reason)));
+  };
+  const errors = [];
+  const lost = [];
+  const onLeaseLost = ({ message }) => lost.push(message);
+  const client = connect({
+    url: 'http://gateway.invalid',
+    token,
+    fetch,
+    onConnection: (error) => errors.push(error?.message),
+  });
+  const pass = async (ms) => {
+    for (let left = ms; left >= 0; left -= 500) {
+      for (let i = 0; i < 5; i++) await turn();
+      if (left > 0) t.mock.timers.tick(500);
+    }
+  };
+  return { client, calls, errors, pass, working: client.queue('jobs').work(handle, { onLeaseLost }), lost };
+}
+
+/** A worker with a job that never ends. */
+function workerWithLongJob(t, extend) {
+  const jobs = [];
+  const respond = (method, call) => (method === 'Lease' ? { jobs: [jobOf('1')] } : extend(call));
+  return { jobs, ...workerWith(t, respond, (job) => new Promise(() => jobs.push(job))) };
+}
+
+test('a job keeps its lease although some extensions get no response', async (t) => {
+  const extendedAtMs = [];
+  const { jobs, pass } = workerWithLongJob(t, (call) => {
+    if (call <= 2) return stalls;
+    extendedAtMs.push(Date.now());
+    return { leaseMs: [30_000] };
+  });
+  await pass(60_000);
+  assert.deepEqual([extendedAtMs.slice(0, 3), jobs[0].signal.aborted], [[20_000, 30_000, 40_000], false]);
+});
+
+test('the signal of a job is aborted when its lease ends, although an extension still waits', async (t) => {
+  const { jobs, errors, pass } = workerWithLongJob(t, () => stalls);
+  await pass(29_500);
+  assert.equal(jobs[0].signal.aborted, false);
+  await pass(500);
+  assert.equal(jobs[0].signal.aborted, true);
+  await pass(15_000);
+  assert.match(errors[0], /No response from .* within 35 s/);
+});
+
+test('a worker takes no further jobs while its settlements are refused', async (t) => {
+  let isRefused = true;
+  const respond = (method, call) => {
+    if (method === 'Lease') return { jobs: [jobOf(`${call}`)] };
+    return isRefused ? { status: 429, code: 'RATE_LIMITED', detail: 'Too many.' } : { results: [], leaseMs: [] };
+  };
+  const { calls, pass } = workerWith(t, respond, () => new Promise((resolve) => setTimeout(resolve, 500)));
+  await pass(20_000);
+  assert.equal(calls.Lease, 2);
+  isRefused = false;
+  await pass(20_000);
+  assert.ok(calls.Lease > 10, `${calls.Lease} calls`);
+});
+
+test('a worker continues while a settlement gets no response', async (t) => {
+  const respond = (method, call) => (method === 'Lease' ? { jobs: [jobOf(`${call}`)] } : stalls);
+  const { calls, pass } = workerWith(t, respond, () => new Promise((resolve) => setTimeout(resolve, 500)));
+  await pass(10_000);
+  assert.ok(calls.Lease > 10, `${calls.Lease} calls`);
+});
+
+test('the signal of a job that has returned is not aborted', async (t) => {
+  const signals = [];
+  const respond = (method, call) =>
+    ({ Lease: call === 1 ? { jobs: [jobOf('1')] } : stalls, Extend: { leaseMs: [0] } })[method];
+  const { calls, pass } = workerWith(t, respond, ({ signal }) => signals.push(signal));
+  await pass(11_000);
+  assert.deepEqual([calls.Extend, signals[0].aborted], [1, false]);
+});
+
+test('a job that blocks its thread beyond its lease is reported, and its next attempt is not run', async (t) => {
+  const signals = [];
+  const respond = (method, call) => {
+    if (method !== 'Lease') return { results: [], leaseMs: [] };
+    return call <= 2 ? { jobs: [{ ...jobOf(`${call}`), attempt: call }] } : stalls;
+  };
+  const { calls, lost, pass } = workerWith(t, respond, ({ signal }) => {
+    signals.push(signal);
+    t.mock.timers.setTime(Date.now() + 40_000);
+  });
+  await pass(2_000);
+  assert.deepEqual([signals.map(({ aborted }) => aborted), calls.Settle, lost.length], [[true], 2, 1]);
+  assert.match(lost[0], /blocks its thread/);
+});
+
+test('workers and calls put only one listener on a signal that they share', async (t) => {
+  const { client, pass } = workerWith(t, () => stalls, assert.fail);
+  const stop = new AbortController();
+  const working = Array.from({ length: 12 }, () => client.queue('jobs').work(assert.fail, { signal: stop.signal }));
+  const defining = Promise.allSettled(working.map(() => client.queue('jobs').define({}, { signal: stop.signal })));
+  await pass(0);
+  assert.equal(getEventListeners(stop.signal, 'abort').length, 1);
+  stop.abort();
+  await pass(2_000);
+  await Promise.all([...working, defining]);
+  assert.deepEqual(getEventListeners(stop.signal, 'abort'), []);
+});
+
+test('a late response to an extension does not replace a newer one', async (t) => {
+  const late = Promise.withResolvers();
+  const { jobs, pass } = workerWithLongJob(t, (call) => (call === 1 ? late.promise : { leaseMs: [30_000] }));
+  await pass(16_000);
+  late.resolve({ leaseMs: [0] });
+  await pass(1_000);
+  assert.equal(jobs[0].signal.aborted, false);
+});
+
+test('a worker renews each token that expires while it waits', async (t) => {
+  let tokens = 0;
+  const expired = () => new Promise((resolve) => setTimeout(resolve, 5_000, { status: 401, code: 'UNAUTHENTICATED' }));
+  const { pass } = workerWith(t, expired, assert.fail, () => `token-${++tokens}`);
+  await pass(21_000);
+  assert.equal(tokens, 5);
+});
+
+test('a function for tokens that hangs is reported, and does not keep a worker from ending', async (t) => {
+  const { client, errors, pass, working } = workerWith(t, assert.fail, assert.fail, () => new Promise(() => {}));
+  await pass(36_000);
+  assert.match(String(errors[0]), /function for new tokens has not returned/);
+  client.close();
+  await pass(1_000);
+  assert.equal(await Promise.race([working.then(() => 'ended'), turn('hangs')]), 'ended');
+});

@@ -1,0 +1,226 @@
+import { GrapevineError } from '../client-error.ts';
+import { type MessageData, messageFrom } from '../message.ts';
+import type { Api } from '../transport/api.ts';
+import { HeldLeases } from './held-leases.ts';
+import { type Job, JobRejected, RetryLater } from './job.ts';
+import { LateSuccesses } from './worker-late-successes.ts';
+
+interface JobData {
+  readonly message: MessageData;
+  readonly receipt: string;
+  readonly fencingToken: string;
+  readonly attempt: number;
+  readonly leaseMs: number;
+  /** Empty or absent if there is none. */
+  readonly idempotencyKey?: string;
+}
+
+interface Settlement {
+  readonly receipt: string;
+  readonly outcome: 'OUTCOME_DONE' | 'OUTCOME_RETRY' | 'OUTCOME_REJECT' | 'OUTCOME_RELEASE';
+  readonly reason?: string;
+  readonly delayMs?: number;
+}
+
+/** The functions of the application. */
+export interface JobHandlers {
+  readonly handle: (job: Job) => unknown;
+  readonly onLeaseLost: (error: Error, job: Job) => void;
+}
+
+/** Most jobs in one call, and therefore most that a worker has, until they are settled. */
+export const maxConcurrency = 100;
+/** How long the server waits for a job before it responds, in milliseconds. Below the limits of proxies on the way. */
+const waitMs = 20_000;
+/** If there are jobs, the server responds within this time, in milliseconds. */
+const jobsWithinMs = 1_000;
+/** Retries of a settlement end after this time, in milliseconds: another worker then has the job. */
+const settleForMs = 60_000;
+const maxReasonLength = 200;
+
+/** Leases the jobs of a group, runs them, extends their leases meanwhile and settles them. */
+export class Worker {
+  readonly #api: Api;
+  readonly #group: string;
+  readonly #handlers: JobHandlers;
+  readonly #stop: AbortController;
+  readonly #lateSuccesses = new LateSuccesses();
+  readonly #leases: HeldLeases;
+  /** Jobs whose function has not returned yet. The others only wait for their settlement. */
+  #active = 0;
+  readonly #unsent: Settlement[] = [];
+  #sending: Promise<void> | undefined;
+  /** Whether settlements wait because of the rate limit. The worker leases nothing then, which would use up the calls that they need. */
+  #isRateLimited = false;
+  #failure: unknown;
+  #changed: () => void = () => undefined;
+
+  constructor(api: Api, group: string, handlers: JobHandlers, stop: AbortController) {
+    this.#api = api;
+    this.#group = group;
+    this.#handlers = handlers;
+    this.#stop = stop;
+    this.#leases = new HeldLeases(api, group);
+  }
+
+  async run(concurrency: number): Promise<void> {
+    const { signal } = this.#stop;
+    while (!signal.aborted) {
+      const count = Math.min(concurrency - this.#active, maxConcurrency - this.#leases.size);
+      if (count > 0 && !this.#isRateLimited) await this.#fetch(count);
+      else {
+        await this.#change(signal);
+        await this.#others();
+      }
+    }
+    while (this.#leases.size > 0) await this.#change();
+    this.#leases.stop();
+    if (this.#failure !== undefined) throw this.#failure;
+  }
+
+  async #fetch(count: number): Promise<void> {
+    const { signal } = this.#stop;
+    const call = new AbortController();
+    const startMs = Date.now();
+    let timer: ReturnType<typeof setTimeout> | undefined;
+    // Jobs that are on their way would be lost until their leases end.
+    const end = (): void => {
+      timer = setTimeout(() => call.abort(), Math.max(0, startMs + jobsWithinMs - Date.now()));
+    };
+    signal.addEventListener('abort', end);
+    try {
+      const body = { group: this.#group, count, waitMs };
+      const options = {
+        signal: call.signal,
+        retryForMs: Number.POSITIVE_INFINITY,
+        isLongPoll: true,
+        finishesResponse: true,
+      };
+      const { jobs } = (await this.#api.post('/grapevine.v1.Queues/Lease', body, options)) as { jobs: JobData[] };
+      if (signal.aborted) await this.#release(jobs);
+      else for (const job of jobs) void this.#process(job);
+    } catch (error) {
+      if (!signal.aborted) this.#fail(error);
+    } finally {
+      clearTimeout(timer);
+      signal.removeEventListener('abort', end);
+    }
+  }
+
+  /** Hands back jobs that arrived after the end. Another worker gets them immediately. */
+  async #release(jobs: readonly JobData[]): Promise<void> {
+    if (jobs.length === 0) return;
+    const settlements = jobs.map(({ receipt }): Settlement => ({ receipt, outcome: 'OUTCOME_RELEASE' }));
+    await this.#api.post(
+      '/grapevine.v1.Queues/Settle',
+      { group: this.#group, settlements },
+      { retryForMs: jobsWithinMs },
+    );
+  }
+
+  async #process({ message, receipt, fencingToken, attempt, leaseMs, idempotencyKey }: JobData): Promise<void> {
+    this.#active++;
+    const lost = new AbortController();
+    const job = {
+      ...messageFrom(message),
+      text: message.body,
+      attempt,
+      fencingToken: BigInt(fencingToken),
+      idempotencyKey: idempotencyKey || undefined,
+      signal: lost.signal,
+    };
+    this.#leases.add(receipt, leaseMs, () => this.#lose(job, lost));
+    let settlement: Settlement = { receipt, outcome: 'OUTCOME_DONE' };
+    try {
+      if (!this.#lateSuccesses.take(job)) await this.#handlers.handle(job);
+    } catch (error) {
+      const outcome = error instanceof JobRejected ? 'OUTCOME_REJECT' : 'OUTCOME_RETRY';
+      const reason = reasonFor(error);
+      const delay = error instanceof RetryLater ? { delayMs: Math.round(error.delayMs) } : {};
+      settlement = { receipt, outcome, reason, ...delay };
+    }
+    this.#active--;
+    this.#leases.finish(receipt);
+    if (lost.signal.aborted && settlement.outcome === 'OUTCOME_DONE') this.#lateSuccesses.add(job);
+    this.#unsent.push(settlement);
+    this.#sending ??= this.#send();
+    this.#changed();
+  }
+
+  #lose(job: Job, lost: AbortController): void {
+    const error = new Error(
+      `The lease of the job ${job.id} of ${this.#group} ended before the job did, so another worker may repeat it. If the job blocks its ` +
+        'thread, the lease cannot be extended: move that work to a worker thread or an asynchronous child process, or raise ' +
+        'node.queues.leaseMs. Otherwise, check the connection to the cluster.',
+    );
+    lost.abort(error);
+    try {
+      this.#handlers.onLeaseLost(error, job);
+    } catch (thrown) {
+      this.#fail(thrown);
+    }
+  }
+
+  /** Settlements that are made while others are sent share the next call. */
+  async #send(): Promise<void> {
+    const onRetry = ({ code }: GrapevineError): void => {
+      this.#isRateLimited = code === 'RATE_LIMITED';
+    };
+    await this.#others();
+    while (this.#unsent.length > 0) {
+      const settlements = this.#unsent.splice(0, maxConcurrency);
+      try {
+        await this.#api.post(
+          '/grapevine.v1.Queues/Settle',
+          { group: this.#group, settlements },
+          { retryForMs: settleForMs, onRetry },
+        );
+      } catch (error) {
+        // After a long failure, the jobs go to other workers. This one continues when the connection is back.
+        if (!(error instanceof GrapevineError && error.retryable)) this.#fail(error);
+      }
+      this.#isRateLimited = false;
+      for (const { receipt } of settlements) this.#leases.delete(receipt);
+      this.#changed();
+    }
+    this.#sending = undefined;
+  }
+
+  /** Jobs often end together, for example with one response of a database. This lets them share calls. */
+  async #others(): Promise<void> {
+    if (this.#active > 0) await new Promise((resolve) => setTimeout(resolve));
+  }
+
+  #fail(error: unknown): void {
+    this.#failure ??= error;
+    this.#stop.abort();
+  }
+
+  /** Resolves when a job is done or settled, or `signal` is aborted. */
+  #change(signal?: AbortSignal): Promise<void> {
+    return new Promise((resolve) => {
+      const done = (): void => {
+        signal?.removeEventListener('abort', done);
+        resolve();
+      };
+      this.#changed = done;
+      signal?.addEventListener('abort', done);
+    });
+  }
+}
+
+/** Why a job failed. The server refuses half characters, and with them the settlements of other jobs in the same call. */
+function reasonFor(error: unknown): string {
+  // The message of `fetch` says nothing without its cause.
+  const cause = error instanceof AggregateError ? error.errors[0] : error instanceof Error ? error.cause : undefined;
+  const text = cause === undefined ? textOf(error) : `${textOf(error)}: ${textOf(cause)}`;
+  return text.slice(0, maxReasonLength).replace(/[\uD800-\uDFFF]/gu, '\uFFFD');
+}
+
+/** Anything can be thrown, and some objects cannot be converted to a text. */
+function textOf(thrown: unknown): string {
+  if (typeof thrown !== 'object' || thrown === null) return String(thrown);
+  const { message, name } = thrown as Readonly<Record<string, unknown>>;
+  const text = [message, name].find((one): one is string => typeof one === 'string' && one !== '');
+  return text ?? 'an object without a message';
+}

@@ -1,0 +1,42 @@
+import { GrapevineError } from '../client-error.ts';
+import type { CallOptions } from '../transport/api.ts';
+import type { Coverage } from './consistency.ts';
+
+type Read<Data> = (consistencyToken: string | undefined, options: CallOptions) => Promise<Data>;
+
+/** Reads that include everything that the client has written and read, unless no node has it any more. */
+export class OwnReads {
+  readonly #coverage: Coverage;
+  /** When reads began to fail with `NOT_YET`. It spans calls, because the application may abort each before its last retry. */
+  #missingSinceMs: number | undefined;
+
+  constructor(coverage: Coverage) {
+    this.#coverage = coverage;
+  }
+
+  /**
+   * Calls `read` with the client's token. If no node has what it covers for `retryForMs`, one call throws `NOT_YET` with the reason, and all others
+   * continue without these messages.
+   */
+  async read<Data>(read: Read<Data>, options: CallOptions): Promise<Data> {
+    const { token } = this.#coverage;
+    const onRetry = (error: GrapevineError): void => {
+      if (error.code !== 'NOT_YET') return;
+      this.#missingSinceMs ??= Date.now();
+      if (Date.now() - this.#missingSinceMs >= options.retryForMs) throw error;
+    };
+    try {
+      const data = await read(token, { ...options, onRetry });
+      this.#missingSinceMs = undefined;
+      return data;
+    } catch (error) {
+      if (token === undefined || !(error instanceof GrapevineError) || error.code !== 'NOT_YET') throw error;
+      this.#missingSinceMs = undefined;
+      if (!this.#coverage.abandon(token)) return read(this.#coverage.token, options);
+      throw new GrapevineError(
+        'NOT_YET',
+        'No reachable node has all messages that this client has published or read. They are on a node that is down, or were lost with its disk. Further reads do not wait for them.',
+      );
+    }
+  }
+}

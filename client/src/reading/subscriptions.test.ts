@@ -1,0 +1,149 @@
+/** A client during outages, with a server in memory and simulated time. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate as turn } from 'node:timers/promises';
+import { decodeToken, encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
+import { connect } from '../connect.ts';
+
+const [kept, lost] = ['a'.repeat(32), 'b'.repeat(32)];
+const present = encodeToken(new Map([[kept, 1]]));
+const withLost = encodeToken(new Map([...decodeToken(present), [lost, 1]]));
+const failure = (code) => ({ message: code, extensions: { code } });
+
+/** Its server loses every message that it acknowledges. `server.fault` makes HTTP requests fail. */
+function start(context) {
+  context.mock.timers.enable({ apis: ['setTimeout', 'Date'] });
+  const server = { fault: undefined, requests: 0, subscribers: [], sockets: [] };
+  const fetch = async (_url, { body }) => {
+    server.requests++;
+    if (server.fault === 'CONNECTION_FAILED') throw new TypeError('Failed to fetch');
+    const { items, variables } = JSON.parse(body);
+    if (items) return Response.json({ results: [{ id: '1', heldBy: 1 }], token: withLost });
+    const { consistencyToken = present } = variables;
+    const code = server.fault ?? (decodeToken(consistencyToken).has(lost) ? 'NOT_YET' : undefined);
+    if (code !== undefined) return Response.json({ errors: [failure(code)] });
+    return Response.json({ data: { messages: { edges: [], pageInfo: {}, consistencyToken: present } } });
+  };
+  class WebSocket {
+    readyState = 1;
+    received = 0;
+    constructor() {
+      server.sockets.push(this);
+      queueMicrotask(() => this.onopen());
+    }
+    send(text) {
+      this.received++;
+      const { type, id } = JSON.parse(text);
+      const send = (type, payload) => this.onmessage({ data: JSON.stringify({ id, type, payload }) });
+      if (type === 'connection_init') send('connection_ack');
+      if (type === 'subscribe') server.subscribers.push({ send, cut: () => this.onclose() });
+    }
+    close() {}
+  }
+  const reported = [];
+  const onConnection = (error) => reported.push(error?.code ?? 'online');
+  const client = connect({ url: 'http://gateway.invalid', token: 'token', fetch, WebSocket, onConnection });
+  context.after(() => client.close());
+  const pass = async (seconds) => {
+    for (let i = 0; i < seconds * 4; i++) {
+      await turn();
+      context.mock.timers.tick(250);
+    }
+  };
+  return { server, client, reported, pass };
+}
+
+test('after a message was lost, one read says so and all others succeed', async (context) => {
+  const { server, client, reported, pass } = start(context);
+  await client.publish('clicks', 'only on a lost disk');
+  const erased = client.erasures('news').next();
+  await pass(1);
+  assert.equal(server.subscribers.length, 1, 'subscriptions do not wait for it');
+  const reads = Promise.allSettled([client.messages('news'), client.messages('news'), client.messages('news')]);
+  await pass(60);
+  const errors = (await reads).flatMap(({ reason }) => reason ?? []);
+  assert.equal(errors.length, 1);
+  assert.match(`${errors[0].code}: ${errors[0].message}`, /^NOT_YET: .* lost with its disk/);
+  server.subscribers[0].send('next', { data: { event: { id: '1', consistencyToken: withLost } } });
+  await erased;
+  const read = client.messages('news');
+  await pass(60);
+  await assert.doesNotReject(read, 'also if a subscription still has it in its token');
+  assert.deepEqual(reported, [], 'the connection has worked all the time');
+});
+
+test('a client recovers from a lost message although each read is aborted early', async (context) => {
+  const { client, pass } = start(context);
+  await client.publish('clicks', 'only on a lost disk');
+  const outcomes = [];
+  for (let i = 0; i < 10; i++) {
+    const abort = new AbortController();
+    const read = client.messages('news', { signal: abort.signal }).catch((error) => error);
+    await pass(5);
+    abort.abort();
+    outcomes.push((await read).name ?? 'page');
+  }
+  assert.deepEqual([...new Set(outcomes)], ['AbortError', 'GrapevineError', 'page']);
+});
+
+test('ready waits for the end of an outage without a loop, and rejects if the subscription is refused', async (context) => {
+  const { server, client, pass } = start(context);
+  server.fault = 'UNAVAILABLE';
+  let isReady = false;
+  void client.subscribe('news').ready.then(() => (isReady = true));
+  await pass(20);
+  assert.equal(isReady, false);
+  server.fault = undefined;
+  await pass(20);
+  assert.equal(isReady, true);
+  server.fault = 'FORBIDDEN';
+  await assert.rejects(client.subscribe('secrets').ready, { code: 'FORBIDDEN' });
+});
+
+test('the failure of one subscription on an open WebSocket is reported once, and so is its end', async (context) => {
+  const { server, client, reported, pass } = start(context);
+  for (const topic of ['a', 'b']) void client.subscribe(topic).next();
+  await pass(1);
+  server.fault = 'UNAVAILABLE';
+  server.subscribers[1].send('error', [failure('UNAVAILABLE')]);
+  await pass(20);
+  assert.deepEqual(reported, ['UNAVAILABLE']);
+  server.fault = undefined;
+  await pass(20);
+  assert.deepEqual(reported, ['UNAVAILABLE', 'online']);
+});
+
+test('close during an outage ends all requests, and does not report a connection', async (context) => {
+  const { server, client, reported, pass } = start(context);
+  const next = client.subscribe('a').next();
+  await pass(1);
+  server.fault = 'CONNECTION_FAILED';
+  server.subscribers[0].cut();
+  const unread = client.subscribe('b');
+  await pass(20);
+  client.close();
+  const { requests } = server;
+  await pass(30);
+  assert.equal(server.requests, requests);
+  assert.deepEqual([(await next).done, (await unread.next()).done], [true, true]);
+  assert.deepEqual(reported, ['CONNECTION_FAILED']);
+});
+
+test('many short subscriptions beside a long one stay below the rate of messages that the server allows', async (context) => {
+  const { server, client, pass } = start(context);
+  void client.subscribe('long').next();
+  for (let i = 0; i < 150; i++) {
+    const short = client.subscribe('short', { since: present });
+    void short.next();
+    await turn();
+    await short.return();
+  }
+  await pass(1);
+  assert.equal(server.subscribers.length, 151);
+  assert.ok(server.sockets.every(({ received }) => received <= 200));
+  await pass(10);
+  const { length } = server.sockets;
+  void client.subscribe('later').next();
+  await pass(1);
+  assert.equal(server.sockets.length, length, 'the first connection has room again');
+});

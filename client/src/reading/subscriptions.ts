@@ -1,0 +1,246 @@
+import { GrapevineError } from '../client-error.ts';
+import { type Message, type MessageData, messageFields, messageFrom } from '../message.ts';
+import { oneByOne } from '../publishing/one-by-one.ts';
+import type { Api } from '../transport/api.ts';
+import { pause, pauseMs } from '../transport/retry.ts';
+import type { Streams } from '../transport/streams.ts';
+
+export interface SubscribeOptions {
+  /** Start after this place, for example the `consistencyToken` of a page. The present when absent. */
+  readonly since?: string | undefined;
+  /** Ends the subscription and its loop, without an error. */
+  readonly signal?: AbortSignal | undefined;
+  /** Only messages that are the newest of their key, to follow the state of the topic. */
+  readonly newestPerKey?: boolean | undefined;
+}
+
+/** The items of a subscription, for a `for await` loop. */
+export interface Subscription<Item> extends AsyncGenerator<Item, void> {
+  /**
+   * Resolves when the subscription has begun, so that it includes what any client publishes from then on, or when it was ended. Waits during an
+   * outage, and rejects with an error that a retry cannot solve.
+   */
+  readonly ready: Promise<void>;
+}
+
+/** A message of a subscription. Save `consistencyToken` and pass it as `since` to resume after a restart. */
+export interface LiveMessage<Body = unknown> extends Message<Body> {
+  readonly consistencyToken: string;
+}
+
+/** A message was erased. Save `consistencyToken` and pass it as `since` to resume; some erasures can then be repeated. */
+export interface Erasure {
+  readonly id: string;
+  readonly consistencyToken: string;
+}
+
+/** Every event says where a subscription continues after it. */
+interface Resumable {
+  readonly consistencyToken: string;
+}
+
+/** A kind of subscription, and how its events become the items of the loop. */
+export interface Feed<Event extends Resumable, Item> {
+  /** A GraphQL subscription with the variables `topic` and `since`, whose only field has the alias `event`. */
+  readonly query: string;
+  readonly itemOf: (event: Event) => Item;
+}
+
+/** Returns the query of a feed of messages with these fields. */
+export function messagesQuery(fields: string): string {
+  return `subscription ($topic: String!, $since: String, $newestPerKey: Boolean) {
+  event: messageAdded(topic: $topic, since: $since, newestPerKey: $newestPerKey) { message { ${fields} } consistencyToken } }`;
+}
+
+const messageFeed: Feed<Resumable & { readonly message: MessageData }, LiveMessage> = {
+  query: messagesQuery(messageFields),
+  itemOf: ({ message, consistencyToken }) => ({ ...messageFrom(message), consistencyToken }),
+};
+
+const erasureFeed: Feed<Erasure, Erasure> = {
+  query: `subscription ($topic: String!, $since: String) {
+  event: messageErased(topic: $topic, since: $since) { id consistencyToken } }`,
+  itemOf: (event) => event,
+};
+
+interface FeedVariables {
+  readonly topic: string;
+  readonly since: string;
+  readonly newestPerKey: boolean | undefined;
+}
+
+const present = `query ($topic: String!, $consistencyToken: String) {
+  messages(topic: $topic, last: 1, consistencyToken: $consistencyToken) { consistencyToken } }`;
+
+/** Where a subscription starts: at `since`, or at the present, which only the server knows. */
+class StartPosition {
+  readonly #present: () => Promise<string>;
+  #position: Promise<string> | undefined;
+
+  constructor(since: string | undefined, present: () => Promise<string>) {
+    this.#present = present;
+    if (since !== undefined) this.#position = Promise.resolve(since);
+  }
+
+  /** Each call after a failed one tries again. */
+  find(): Promise<string> {
+    this.#position ??= this.#present().catch((error: unknown) => {
+      this.#position = undefined;
+      throw error;
+    });
+    return this.#position;
+  }
+
+  /** Retries until the position is found. Throws errors that a retry cannot solve, and when `signal` is aborted. */
+  async found(signal: AbortSignal): Promise<string> {
+    for (let attempt = 0; ; attempt++) {
+      try {
+        return await this.find();
+      } catch (error) {
+        if (!(error instanceof GrapevineError) || !error.retryable) throw error;
+        await pause(pauseMs(attempt, error), signal);
+      }
+    }
+  }
+}
+
+/** The subscriptions of a client. Each continues after its last event when its stream has ended, so it loses and repeats nothing. */
+export class Subscriptions {
+  readonly #api: Api;
+  readonly #streams: Streams;
+  readonly #open = new Set<AbortController>();
+  readonly #starting = new Set<StartPosition>();
+
+  constructor(api: Api, streams: Streams) {
+    this.#api = api;
+    this.#streams = streams;
+  }
+
+  messages<Body>(topic: string, options: SubscribeOptions): Subscription<LiveMessage<Body>> {
+    return this.follow(messageFeed, topic, options) as Subscription<LiveMessage<Body>>;
+  }
+
+  erasures(topic: string, options: SubscribeOptions): Subscription<Erasure> {
+    return this.follow(erasureFeed, topic, options);
+  }
+
+  /** The items of a feed from its start on, across lost connections. Throws only errors that a retry cannot solve. */
+  follow<Event extends Resumable, Item>(
+    feed: Feed<Event, Item>,
+    topic: string,
+    { since, signal, newestPerKey }: SubscribeOptions,
+  ): Subscription<Item> {
+    void this.#streams.requireSocket();
+    const ended = new AbortController();
+    const start = new StartPosition(since, () => this.#present(topic, ended.signal));
+    const end = (): void => ended.abort();
+    this.#open.add(ended);
+    this.#starting.add(start);
+    ended.signal.addEventListener('abort', () => {
+      signal?.removeEventListener('abort', end);
+      this.#open.delete(ended);
+      this.#starting.delete(start);
+      // Other subscriptions show whether the connection works.
+      if (this.#open.size > 0) this.#api.connection.works(ended.signal);
+      else this.#api.connection.remove(ended.signal);
+    });
+    signal?.addEventListener('abort', end);
+    if (signal?.aborted === true) end();
+    const position = start.found(ended.signal);
+    const ready = position.then(
+      () => undefined,
+      (error: unknown) => {
+        if (!ended.signal.aborted) throw error;
+      },
+    );
+    // The loop throws the same error, so applications need not wait for this.
+    ready.catch(() => undefined);
+    const items = oneByOne(this.#read(feed, { topic, newestPerKey }, position, ended), ended.signal);
+    // A generator would wait for its next item before it returns.
+    const finish = items.return.bind(items);
+    items.return = (value) => {
+      end();
+      return finish(value);
+    };
+    return Object.assign(items, { ready });
+  }
+
+  /**
+   * Resolves when the subscriptions that were opened before include what is published from now on. They cannot if there is no
+   * connection; then there is none for publishing, either.
+   */
+  async started(): Promise<void> {
+    const starts = [...this.#starting].map(async (start) => {
+      await start.find();
+      this.#starting.delete(start);
+    });
+    await Promise.allSettled(starts);
+  }
+
+  /** Ends all subscriptions. */
+  close(): void {
+    for (const subscription of this.#open) subscription.abort();
+  }
+
+  async *#read<Event extends Resumable, Item>(
+    feed: Feed<Event, Item>,
+    variables: Omit<FeedVariables, 'since'>,
+    position: Promise<string>,
+    ended: AbortController,
+  ): AsyncGenerator<readonly Item[], void> {
+    try {
+      yield* this.#resumed(feed, { ...variables, since: await position }, ended.signal);
+    } catch (error) {
+      if (!ended.signal.aborted) throw error;
+    } finally {
+      ended.abort();
+    }
+  }
+
+  async *#resumed<Event extends Resumable, Item>(
+    { query, itemOf }: Feed<Event, Item>,
+    { since, ...variables }: FeedVariables,
+    signal: AbortSignal,
+  ): AsyncGenerator<readonly Item[], void> {
+    const { connection, coverage } = this.#api;
+    const onConnected = (): void => {
+      if (!signal.aborted) connection.works(signal);
+    };
+    let wasRefused = false;
+    for (let attempt = 0; ; ) {
+      try {
+        // Servers confirm a subscription before they ask a node, if at all. Without this read, each retry would count as the end of the outage.
+        if (wasRefused) await this.#endOf(variables.topic, undefined, signal);
+        wasRefused = false;
+        const stream = this.#streams.read<{ event: Event }>(query, { ...variables, since }, signal, onConnected);
+        for await (const results of stream) {
+          attempt = 0;
+          since = results[results.length - 1]?.event.consistencyToken ?? since;
+          coverage.advance(signal, since);
+          yield results.map(({ event }) => itemOf(event));
+        }
+      } catch (error) {
+        if (signal.aborted || !(error instanceof GrapevineError) || !error.retryable) throw error;
+        connection.fails(signal, error);
+        wasRefused = error.code !== 'CONNECTION_FAILED';
+        await (wasRefused ? pause(pauseMs(attempt++, error), signal) : this.#streams.reconnected(signal));
+      }
+    }
+  }
+
+  /** The position after everything that this client has written and read, as far as a node has it: the rest may be lost. */
+  async #present(topic: string, signal: AbortSignal): Promise<string> {
+    try {
+      return await this.#endOf(topic, this.#api.coverage.token, signal);
+    } catch (error) {
+      if (!(error instanceof GrapevineError) || error.code !== 'NOT_YET') throw error;
+      return this.#endOf(topic, undefined, signal);
+    }
+  }
+
+  async #endOf(topic: string, consistencyToken: string | undefined, signal: AbortSignal): Promise<string> {
+    const variables = { topic, consistencyToken };
+    const data = await this.#api.graphql<{ messages: Resumable }>(present, variables, { signal, retryForMs: 0 });
+    return data.messages.consistencyToken;
+  }
+}

@@ -1,0 +1,143 @@
+import { errorFrom, GrapevineError } from '../client-error.ts';
+import { Coverage } from '../reading/consistency.ts';
+import { ConnectionState } from './connection-state.ts';
+import { Credentials, type TokenSource } from './credentials.ts';
+import { defaultTimeoutMs, type RequestOptions, sendJson } from './json-request.ts';
+import { pause, pauseMs, unlessAborted } from './retry.ts';
+
+export const graphqlPath = '/web/graphql';
+
+/** A long poll that is refused for its token after this time, in milliseconds, was accepted at first: the token has expired during its wait. */
+const refusedLaterMs = 1_000;
+
+export interface ApiOptions {
+  /** Address of the gateway, such as `https://grapevine.example.org`. */
+  readonly url: string;
+  readonly token: TokenSource;
+  /**
+   * Is called when calls fail and are retried, with the error, and without one as soon as they succeed again: for example to
+   * show that the application is offline.
+   */
+  readonly onConnection?: (error: GrapevineError | undefined) => void;
+  /** Replaces the platform's `fetch`. */
+  readonly fetch?: typeof fetch;
+}
+
+export interface Call {
+  readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
+  /** With its query. */
+  readonly path: string;
+  /** Is sent as JSON. */
+  readonly body?: unknown;
+  readonly headers?: Readonly<Record<string, string>>;
+  /** Returns the error that a response contains although its status says success. */
+  readonly errorIn?: (response: unknown) => GrapevineError | undefined;
+}
+
+export interface CallOptions extends RequestOptions {
+  /** Retries begin no later than this after the first attempt, in milliseconds. Pass 0 for a call that is not safe to repeat. */
+  readonly retryForMs: number;
+  /** Is called with the error before each pause between two attempts. */
+  readonly onRetry?: (error: GrapevineError) => void;
+  /** Whether the server waits for news before it responds. */
+  readonly isLongPoll?: boolean;
+}
+
+/** The transport of all calls: JSON by `fetch` to the gateway, with the client's token and with retries. */
+export class Api {
+  readonly credentials: Credentials;
+  readonly coverage = new Coverage();
+  readonly connection: ConnectionState;
+  /** The gateway's address, without a slash at the end. */
+  readonly url: string;
+  readonly #fetch: typeof fetch;
+
+  constructor({ url, token, onConnection, fetch = globalThis.fetch }: ApiOptions) {
+    if (!/^https?:\/\/[^/]/.test(url)) {
+      throw new TypeError(
+        `Expected the gateway's address as url, such as https://grapevine.example.org. Found: ${url}`,
+      );
+    }
+    this.url = url.replace(/\/+$/, '');
+    this.credentials = new Credentials(token);
+    this.connection = new ConnectionState(onConnection);
+    this.#fetch = fetch;
+  }
+
+  /** Returns the data of a GraphQL query or mutation. Throws `GrapevineError`. */
+  async graphql<Data>(query: string, variables: object, options: CallOptions): Promise<Data> {
+    const call: Call = { method: 'POST', path: graphqlPath, body: { query, variables }, errorIn: graphqlErrorIn };
+    const { data } = ((await this.call(call, options)) ?? {}) as { data?: Data | null };
+    if (data === undefined || data === null) throw new GrapevineError('UPSTREAM_FAILED', 'The response has no data.');
+    return data;
+  }
+
+  post(path: string, body: object, options: CallOptions): Promise<unknown> {
+    return this.call({ method: 'POST', path, body }, options);
+  }
+
+  /** Returns the JSON of the response. Retries what can succeed later, and throws `GrapevineError`. */
+  async call(call: Call, options: CallOptions): Promise<unknown> {
+    const body = JSON.stringify(call.body);
+    const lastRetryMs = Date.now() + options.retryForMs;
+    for (let attempt = 0; ; attempt++) {
+      try {
+        const response = await this.#sendAuthorized(call, body, options);
+        const error = call.errorIn?.(response);
+        if (error?.retryable !== true) this.connection.works(this);
+        if (error !== undefined) throw error;
+        return response;
+      } catch (error) {
+        if (!(error instanceof GrapevineError && error.retryable)) throw error;
+        // A read that gets `NOT_YET` only waits for its messages, while other calls work.
+        if (error.code !== 'NOT_YET') this.connection.fails(this, error);
+        const waitMs = pauseMs(attempt, error);
+        if (Date.now() + waitMs > lastRetryMs) throw error;
+        options.onRetry?.(error);
+        await pause(waitMs, options.signal);
+      }
+    }
+  }
+
+  /** Sends a request that the server refused for its token once more if there is a new token. */
+  async #sendAuthorized(call: Call, body: string | undefined, options: CallOptions): Promise<unknown> {
+    const { signal, isLongPoll = false } = options;
+    for (let isRenewed = false; ; isRenewed = true) {
+      const token = this.credentials.ready ?? (await inTime(this.credentials.token(), signal));
+      const headers = {
+        ...call.headers,
+        authorization: `Bearer ${token}`,
+        ...(body === undefined ? {} : { 'content-type': 'application/json' }),
+        accept: 'application/json',
+      };
+      const sentMs = Date.now();
+      try {
+        return await sendJson(this.#fetch, { method: call.method, url: this.url + call.path, headers, body }, options);
+      } catch (error) {
+        const isRefused = error instanceof GrapevineError && ['UNAUTHENTICATED', 'REVOKED'].includes(error.code);
+        const hasExpired = isLongPoll && Date.now() - sentMs >= refusedLaterMs;
+        if (!isRefused || (isRenewed && !hasExpired)) throw error;
+        if (!(await inTime(this.credentials.replace(token), signal))) throw error;
+      }
+    }
+  }
+}
+
+function graphqlErrorIn(response: unknown): GrapevineError | undefined {
+  const error = (response as { errors?: readonly unknown[] } | null)?.errors?.[0];
+  return error === undefined ? undefined : errorFrom(error, 'The request failed.');
+}
+
+/** Limits the wait for the application's function for tokens. A retry waits for the same call of it, because it may ask a person to sign in. */
+async function inTime<Result>(waiting: Promise<Result>, signal: AbortSignal | undefined): Promise<Result> {
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  const late = new Promise<never>((_resolve, reject) => {
+    const message = `The function for new tokens has not returned within ${defaultTimeoutMs / 1_000} s.`;
+    timer = setTimeout(() => reject(new GrapevineError('CONNECTION_FAILED', message)), defaultTimeoutMs);
+  });
+  try {
+    return await unlessAborted(Promise.race([waiting, late]), signal);
+  } finally {
+    clearTimeout(timer);
+  }
+}

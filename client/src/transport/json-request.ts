@@ -1,0 +1,120 @@
+import { type ErrorCode, errorFrom, GrapevineError } from '../client-error.ts';
+import { reasonOf } from './retry.ts';
+
+/** Longest wait for one response, in milliseconds: above the gateway's own limit, so that its reason is seen. */
+export const defaultTimeoutMs = 35_000;
+
+export interface JsonRequest {
+  readonly method: string;
+  readonly url: string;
+  readonly headers: Readonly<Record<string, string>>;
+  /** JSON text. */
+  readonly body: string | undefined;
+}
+
+export interface RequestOptions {
+  readonly signal?: AbortSignal | undefined;
+  /** Longest wait for one response, in milliseconds. */
+  readonly timeoutMs?: number;
+  /** Whether a response that has begun is received completely in spite of `signal`. */
+  readonly finishesResponse?: boolean;
+}
+
+export type TransportFailure = 'no response' | 'timeout' | 'incomplete response' | 'no JSON' | 'no error code';
+
+interface Exchange {
+  readonly url: string;
+  readonly response: Response | undefined;
+  readonly cause?: unknown;
+}
+
+/** A request got no complete response from a Grapevine API. Its `cause` is the platform's error, if there was one. */
+export class TransportError extends GrapevineError {
+  readonly failure: TransportFailure;
+  readonly url: string;
+  /** Undefined if no response has begun. */
+  readonly status: number | undefined;
+
+  constructor(failure: TransportFailure, message: string, { url, response, cause }: Exchange) {
+    const isComplete = response !== undefined && (failure === 'no JSON' || failure === 'no error code');
+    super(isComplete ? codeOf(response.status) : 'CONNECTION_FAILED', message, response && retryAfterOf(response));
+    this.failure = failure;
+    this.url = url;
+    this.status = response?.status;
+    this.cause = cause;
+  }
+}
+
+/**
+ * Sends one request and returns the JSON of its response; undefined for status 204. Throws `GrapevineError` for an error status, and the reason of
+ * `signal` when that is aborted.
+ */
+export async function sendJson(
+  fetch: typeof globalThis.fetch,
+  { url, ...request }: JsonRequest,
+  { signal, timeoutMs = defaultTimeoutMs, finishesResponse = false }: RequestOptions,
+): Promise<unknown> {
+  throwIfAborted(signal);
+  const controller = new AbortController();
+  const abort = (): void => controller.abort();
+  signal?.addEventListener('abort', abort);
+  const timer = setTimeout(abort, timeoutMs);
+  let response: Response | undefined;
+  let text: string;
+  try {
+    response = await fetch(url, { ...request, signal: controller.signal } as RequestInit);
+    if (finishesResponse) signal?.removeEventListener('abort', abort);
+    text = await response.text();
+  } catch (error) {
+    throwIfAborted(signal);
+    // The application's own `fetch` can end retries in this way.
+    if (error instanceof GrapevineError) throw error;
+    const exchange = { url, response, cause: error };
+    if (controller.signal.aborted) {
+      throw new TransportError('timeout', `No response from ${url} within ${timeoutMs / 1_000} s.`, exchange);
+    }
+    const failure = response === undefined ? 'no response' : 'incomplete response';
+    throw new TransportError(failure, `No response from ${url}: ${descriptionOf(error)}`, exchange);
+  } finally {
+    clearTimeout(timer);
+    signal?.removeEventListener('abort', abort);
+  }
+  return response.status === 204 ? undefined : resultOf(url, response, text);
+}
+
+function resultOf(url: string, response: Response, text: string): unknown {
+  const { ok, status } = response;
+  let result: { readonly errors?: readonly unknown[] } | null;
+  try {
+    result = JSON.parse(text);
+  } catch {
+    throw new TransportError('no JSON', `${url} responded with status ${status} and without JSON.`, { url, response });
+  }
+  if (ok) return result;
+  const graphqlError = result?.errors?.[0];
+  const description = `${url} responded with status ${status}.`;
+  const { code, message, retryAfterSeconds } = errorFrom(graphqlError ?? result, description, '');
+  if (code === '' && graphqlError === undefined) throw new TransportError('no error code', message, { url, response });
+  throw new GrapevineError(code || codeOf(status), message, retryAfterSeconds ?? retryAfterOf(response));
+}
+
+/** Node has the reason in the cause. */
+function descriptionOf(error: unknown): string {
+  if (!(error instanceof Error)) return String(error);
+  return error.cause instanceof Error ? `${error.message}: ${error.cause.message}` : error.message;
+}
+
+function throwIfAborted(signal: AbortSignal | undefined): void {
+  if (signal?.aborted === true) throw reasonOf(signal);
+}
+
+/** The code for a response without one: not from the gateway, but from something in front of it or at a wrong address. */
+function codeOf(status: number): ErrorCode {
+  if (status === 404) return 'NOT_FOUND';
+  return status >= 400 && status < 500 && status !== 408 && status !== 429 ? 'BAD_REQUEST' : 'UPSTREAM_FAILED';
+}
+
+function retryAfterOf(response: Response): number | undefined {
+  const seconds = Number.parseInt(response.headers.get('retry-after') ?? '', 10);
+  return Number.isNaN(seconds) ? undefined : seconds;
+}

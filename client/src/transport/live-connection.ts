@@ -1,0 +1,161 @@
+import { errorFrom, GrapevineError } from '../client-error.ts';
+
+/** Receives what the server sends for one subscription. After `end` nothing more comes. */
+export interface Listener {
+  /** `size` is the length of the message in characters. */
+  next(data: unknown, size: number): void;
+  /** `error` is absent when the server completed the subscription. */
+  end(error?: GrapevineError): void;
+}
+
+/** The part of a WebSocket that is used, so that any implementation fits. */
+export interface Socket {
+  readonly readyState: number;
+  onopen: unknown;
+  onmessage: unknown;
+  onerror: unknown;
+  onclose: unknown;
+  send(data: string): void;
+  close(code?: number): void;
+}
+export type SocketConstructor = new (url: string, protocols: string[]) => Socket;
+
+/** Subscriptions on one connection: the server's limit. */
+const maxSubscriptions = 100;
+/**
+ * The server closes a connection whose client sends more than 200 messages at once, or more than 20 a second. The client stays below that, because
+ * the network can bunch messages together.
+ */
+const messageBurst = 180;
+const messagesPerSecond = 18;
+/** The client pings the server in this interval, in milliseconds. A connection without a response until the next ping is lost. */
+const pingMs = 15_000;
+
+/** Messages of the protocol `graphql-transport-ws` that the server sends. */
+interface ServerMessage {
+  readonly type: 'connection_ack' | 'next' | 'error' | 'complete' | 'ping' | 'pong';
+  readonly id?: string;
+  readonly payload?: unknown;
+}
+
+/** One WebSocket that carries up to 100 subscriptions in the protocol `graphql-transport-ws`. */
+export class LiveConnection {
+  /** Resolves when the server has accepted the connection. Rejects with `CONNECTION_FAILED` if it is lost before. */
+  readonly ready: Promise<void>;
+  readonly #socket: Socket;
+  readonly #listeners = new Map<string, Listener>();
+  readonly #heartbeat: ReturnType<typeof setInterval>;
+  /** Browsers restore a page from their back/forward cache only if it had no open connections. */
+  readonly #leave = (): void => this.close();
+  /** Counted in pings instead of by the clock, because timers of hidden pages and suspended machines run late. */
+  #isPingOpen = false;
+  #refuse: (error: GrapevineError) => void = () => undefined;
+  #lastId = 0;
+  #isLost = false;
+  /** Messages that could be sent at `#countedMs`: a token bucket. */
+  #allowance = messageBurst;
+  #countedMs = Date.now();
+
+  /** Browsers cannot set headers on a WebSocket, so the token is offered as a second subprotocol. */
+  constructor(Socket: SocketConstructor, url: string, token: string) {
+    this.#socket = new Socket(url, ['graphql-transport-ws', `bearer.${token}`]);
+    this.ready = new Promise((resolve, reject) => {
+      this.#refuse = reject;
+      this.#socket.onopen = () => this.#send({ type: 'connection_init' });
+      this.#socket.onmessage = ({ data }: { readonly data: unknown }) => this.#take(String(data), resolve);
+      this.#socket.onerror = () => this.#lose();
+      this.#socket.onclose = () => this.#lose();
+    });
+    this.ready.catch(() => undefined);
+    this.#heartbeat = setInterval(() => this.#ping(), pingMs);
+    globalThis.addEventListener?.('pagehide', this.#leave);
+  }
+
+  get isLost(): boolean {
+    return this.#isLost;
+  }
+
+  /** Whether it can begin another subscription, and still end all of them at once. */
+  get hasRoom(): boolean {
+    const { size } = this.#listeners;
+    return size < maxSubscriptions && this.#spend(0) >= size + 2;
+  }
+
+  /** Starts a subscription and returns a function that ends it. */
+  subscribe(query: string, variables: object, listener: Listener): () => void {
+    const id = String(++this.#lastId);
+    this.#listeners.set(id, listener);
+    this.#spend(1);
+    this.ready.then(
+      () => this.#listeners.has(id) && this.#send({ id, type: 'subscribe', payload: { query, variables } }),
+      () => undefined,
+    );
+    return () => {
+      if (!this.#listeners.delete(id) || this.#isLost) return;
+      this.#spend(1);
+      if (this.#listeners.size === 0) this.close();
+      else this.ready.then(() => this.#send({ id, type: 'complete' })).catch(() => undefined);
+    };
+  }
+
+  closeIfUnused(): void {
+    if (this.#listeners.size === 0) this.close();
+  }
+
+  close(): void {
+    this.#socket.close(1000);
+    this.#lose();
+  }
+
+  /** Counts messages to the server. Returns how many more can be sent now. */
+  #spend(messages: number): number {
+    const nowMs = Date.now();
+    const refill = (Math.max(0, nowMs - this.#countedMs) * messagesPerSecond) / 1_000;
+    this.#allowance = Math.min(messageBurst, this.#allowance + refill) - messages;
+    this.#countedMs = nowMs;
+    return this.#allowance;
+  }
+
+  #take(text: string, ready: () => void): void {
+    const { type, id = '', payload } = JSON.parse(text) as ServerMessage;
+    this.#isPingOpen = false;
+    if (type === 'connection_ack') ready();
+    if (type === 'ping') this.#send({ type: 'pong' });
+    if (type === 'next') {
+      const { data, errors } = payload as { data?: unknown; errors?: readonly unknown[] };
+      if (errors === undefined) this.#listeners.get(id)?.next(data, text.length);
+      else this.#end(id, errorFrom(errors[0], 'The subscription failed.'));
+    }
+    if (type === 'error') this.#end(id, errorFrom((payload as readonly unknown[])[0], 'The subscription failed.'));
+    if (type === 'complete') this.#end(id);
+  }
+
+  #end(id: string, error?: GrapevineError): void {
+    const listener = this.#listeners.get(id);
+    this.#listeners.delete(id);
+    listener?.end(error);
+    this.closeIfUnused();
+  }
+
+  #send(message: object): void {
+    if (this.#socket.readyState === 1) this.#socket.send(JSON.stringify(message));
+  }
+
+  #ping(): void {
+    if (this.#isPingOpen) this.close();
+    this.#isPingOpen = true;
+    this.#send({ type: 'ping' });
+  }
+
+  #lose(): void {
+    if (this.#isLost) return;
+    this.#isLost = true;
+    clearInterval(this.#heartbeat);
+    globalThis.removeEventListener?.('pagehide', this.#leave);
+    const error = new GrapevineError('CONNECTION_FAILED', 'The connection was lost.');
+    this.#refuse(error);
+    const listeners = [...this.#listeners.values()];
+    this.#listeners.clear();
+    for (const listener of listeners) listener.end(error);
+  }
+}

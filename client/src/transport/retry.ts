@@ -1,0 +1,46 @@
+import { GrapevineError } from '../client-error.ts';
+
+/** Pauses double from the first to the longest, in milliseconds, with jitter so that clients do not return all at once. */
+const firstPauseMs = 250;
+const longestPauseMs = 10_000;
+
+/** The pause before retry number `attempt`, counted from 0. At least as long as the server asked for. */
+export function pauseMs(attempt: number, error: unknown): number {
+  const longest = Math.min(longestPauseMs, firstPauseMs * 2 ** attempt);
+  const asked = error instanceof GrapevineError ? (error.retryAfterSeconds ?? 0) * 1_000 : 0;
+  return asked + longest * (0.5 + Math.random() / 2);
+}
+
+/** Resolves after `ms`, or when a browser is online again. Rejects with the reason of `signal` as soon as it is aborted. */
+export function pause(ms: number, signal?: AbortSignal): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const end = (): void => {
+      clearTimeout(timer);
+      signal?.removeEventListener('abort', end);
+      // React Native and Node have no such events.
+      globalThis.removeEventListener?.('online', end);
+      if (signal?.aborted === true) reject(reasonOf(signal));
+      else resolve();
+    };
+    const timer = setTimeout(end, ms);
+    signal?.addEventListener('abort', end);
+    globalThis.addEventListener?.('online', end);
+    if (signal?.aborted === true) end();
+  });
+}
+
+/** Settles like `promise`, or rejects with the reason of `signal` as soon as it is aborted. */
+export function unlessAborted<Result>(promise: Promise<Result>, signal: AbortSignal | undefined): Promise<Result> {
+  if (signal === undefined) return promise;
+  return new Promise((resolve, reject) => {
+    const abort = (): void => reject(reasonOf(signal));
+    signal.addEventListener('abort', abort);
+    if (signal.aborted) abort();
+    promise.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort));
+  });
+}
+
+/** The reason of an aborted signal. React Native's signals have none. */
+export function reasonOf(signal: AbortSignal): unknown {
+  return signal.reason ?? Object.assign(new Error('The call was aborted.'), { name: 'AbortError' });
+}

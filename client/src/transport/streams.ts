@@ -1,0 +1,167 @@
+import { GrapevineError } from '../client-error.ts';
+import { type Api, graphqlPath } from './api.ts';
+import { LiveConnection, type SocketConstructor } from './live-connection.ts';
+import { pause, pauseMs, reasonOf, unlessAborted } from './retry.ts';
+
+/** Results that may wait for their reader, and their characters: a slow reader needs little memory. */
+const maxWaiting = 1_000;
+const maxWaitingCharacters = 4 * 1024 * 1024;
+
+/** After this long, a connection counts as stable: when it is lost, the first retry comes soon again. In milliseconds. */
+const stableMs = 30_000;
+
+/** A WebSocket class, or one that is still being loaded. */
+export type SocketSource = SocketConstructor | Promise<SocketConstructor>;
+
+/** What a new connection needs. */
+type Access = readonly [Socket: SocketConstructor, token: string];
+
+/** The attempts to connect again, which subscriptions share. */
+interface Reconnection {
+  readonly done: Promise<void>;
+  readonly stop: AbortController;
+  /** Subscriptions that wait for it. */
+  waiting: number;
+}
+
+/** The transport of all streams: GraphQL subscriptions that share a WebSocket, or more than one if it has no room. */
+export class Streams {
+  readonly #api: Api;
+  readonly #socket: SocketSource | undefined;
+  #connections: LiveConnection[] = [];
+  #reconnecting: Reconnection | undefined;
+  #reconnects = 0;
+  #connectedMs = 0;
+
+  constructor(api: Api, socket: SocketSource | undefined = globalThis.WebSocket) {
+    this.#api = api;
+    this.#socket = socket;
+  }
+
+  /** Throws `TypeError` if streams cannot work on this platform. */
+  requireSocket(): SocketSource {
+    if (this.#socket !== undefined) return this.#socket;
+    throw new TypeError('This platform has no WebSocket. Pass one to connect(), for example that of the package ws.');
+  }
+
+  /**
+   * Yields the data of a subscription's results, those that wait together in one list. If too many wait, it ends the subscription, and returns once
+   * they are read. Throws `GrapevineError` when the subscription ends for another reason, and the reason of `signal` when that is aborted.
+   */
+  async *read<Data>(
+    query: string,
+    variables: object,
+    signal: AbortSignal,
+    onConnected?: () => void,
+  ): AsyncGenerator<readonly Data[], void> {
+    let waiting: Data[] = [];
+    let characters = 0;
+    let ending: { readonly error?: GrapevineError } | undefined;
+    let wake = (): void => undefined;
+    const access = await this.#access(signal);
+    // Nothing waits between finding room on a connection and taking it, or others would take the same room.
+    const connection = this.#connection(access);
+    const stop = connection.subscribe(query, variables, {
+      next: (data, size) => {
+        waiting.push(data as Data);
+        characters += size;
+        if (waiting.length >= maxWaiting || characters >= maxWaitingCharacters) {
+          ending = {};
+          stop();
+        }
+        wake();
+      },
+      end: (error = new GrapevineError('UNAVAILABLE', 'The server ended the subscription.')) => {
+        ending = { error };
+        wake();
+      },
+    });
+    connection.ready.then(onConnected, () => undefined);
+    // Stops at once, because the reader may not ask for another result.
+    const abort = (): void => {
+      stop();
+      wake();
+    };
+    signal.addEventListener('abort', abort);
+    try {
+      for (;;) {
+        if (signal.aborted) throw reasonOf(signal);
+        if (waiting.length > 0) {
+          const results = waiting;
+          waiting = [];
+          characters = 0;
+          yield results;
+        } else if (ending === undefined) {
+          await new Promise<void>((resolve) => {
+            wake = resolve;
+          });
+        } else {
+          if (ending.error === undefined) return;
+          throw ending.error;
+        }
+      }
+    } finally {
+      signal.removeEventListener('abort', abort);
+      stop();
+    }
+  }
+
+  /** Resolves when there is a connection again. All subscriptions wait for the same attempts, which end with the last of them. */
+  async reconnected(signal: AbortSignal): Promise<void> {
+    if (this.#reconnecting === undefined) {
+      const stop = new AbortController();
+      this.#reconnecting = { done: this.#reconnect(stop.signal), stop, waiting: 0 };
+    }
+    const reconnection = this.#reconnecting;
+    reconnection.waiting++;
+    try {
+      await unlessAborted(reconnection.done, signal);
+    } finally {
+      if (--reconnection.waiting === 0) {
+        reconnection.stop.abort();
+        this.#reconnecting = undefined;
+      }
+    }
+  }
+
+  /** Throws what a retry cannot solve, and when `signal` is aborted. */
+  async #reconnect(signal: AbortSignal): Promise<void> {
+    if (Date.now() - this.#connectedMs > stableMs) this.#reconnects = 0;
+    let last: unknown;
+    for (;;) {
+      try {
+        // Before any request: a page that is being left would otherwise not get into the back/forward cache.
+        await pause(pauseMs(this.#reconnects++, last), signal);
+        // Browsers hide why a WebSocket was refused. This request gets the reason, and a new token if the last one has expired.
+        await this.#api.graphql('{ __typename }', {}, { signal, retryForMs: 0 });
+        const connection = this.#connection(await this.#access(signal));
+        await unlessAborted(connection.ready, signal).finally(() => signal.aborted && connection.closeIfUnused());
+        return;
+      } catch (error) {
+        if (!(error instanceof GrapevineError) || !error.retryable) throw error;
+        last = error;
+      }
+    }
+  }
+
+  #access(signal: AbortSignal): Promise<Access> {
+    return unlessAborted(Promise.all([this.requireSocket(), this.#api.credentials.token()]), signal);
+  }
+
+  /** Returns a connection with room for a subscription, if necessary a new one. */
+  #connection([Socket, token]: Access): LiveConnection {
+    this.#connections = this.#connections.filter(({ isLost }) => !isLost);
+    const open = this.#connections.find(({ hasRoom }) => hasRoom);
+    if (open !== undefined) return open;
+    const url = this.#api.url.replace(/^http/, 'ws') + graphqlPath;
+    const connection = new LiveConnection(Socket, url, token);
+    this.#connections.push(connection);
+    connection.ready.then(
+      () => {
+        this.#connectedMs = Date.now();
+      },
+      () => undefined,
+    );
+    return connection;
+  }
+}

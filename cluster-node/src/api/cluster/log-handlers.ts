@@ -1,0 +1,30 @@
+import { emptyRoot, type TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
+import type { NodeFacade } from '../../node-facade.ts';
+import type { Handlers } from '../dispatcher.ts';
+import { requireLog } from './require-log.ts';
+
+/** Describes this node's logs: heads, roots at any size, and proofs that a smaller log is a prefix of a larger one. */
+export function logHandlers(
+  service: NodeFacade,
+  treeHash: TreeHash,
+): Handlers<'heads' | 'root' | 'originRoot' | 'proveConsistency' | 'subtree'> {
+  return {
+    heads: () => service.heads(),
+    root: () => service.root(),
+    originRoot({ id: origin, size = service.head(origin)?.size ?? 0, peaks }) {
+      if (size === 0) return { origin, size, root: emptyRoot().toHex() };
+      const log = requireLog(service, treeHash, origin, size);
+      const hashes = peaks ? { peaks: Buffer.concat(log.peaksAt(size)).toString('base64url') } : {};
+      return { origin, size, root: log.rootAt(size).toHex(), ...hashes };
+    },
+    proveConsistency({ id: origin, from, to }) {
+      const proof = to === 0 ? [] : requireLog(service, treeHash, origin, to).consistency(from, to);
+      return { origin, from, to, path: proof.map((hash) => hash.toHex()) };
+    },
+    subtree({ id: origin, level, index, depth }) {
+      const tree = requireLog(service, treeHash, origin, (index + 1) * 2 ** level);
+      if (depth === undefined) return { origin, level, index, hash: tree.node({ level, index }).toHex() };
+      return { below: Buffer.from(tree.below({ level, index }, depth)).toString('base64url') };
+    },
+  };
+}

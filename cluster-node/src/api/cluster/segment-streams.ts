@@ -1,0 +1,105 @@
+import type { ServerResponse } from 'node:http';
+import { Readable } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import type { NodeFacade } from '../../node-facade.ts';
+import { segmentHeadSize } from '../../replication/wire/segment.ts';
+import { encodeFrames } from '../../replication/wire/segment-frames.ts';
+
+/**
+ * Maximum number of open streams. Each has two chunks in memory and keeps the disk busy. A rejected requester asks
+ * another node or continues with gossip.
+ */
+const maxStreams = 8;
+/** Number of bytes that are read at once. Between two reads, publishes, gossip and other streams get their turn. */
+const chunkBytes = 256 * 1024;
+/** Time in milliseconds after which a requester that reads nothing is disconnected, because others may be waiting. */
+const stallMs = 30_000;
+
+/** Selects the segments that are sent. */
+export interface SegmentSelection {
+  /** What the requester already has. */
+  readonly since: Vector;
+  /** Only segments of these origins. All origins if undefined. */
+  readonly origins: readonly string[] | undefined;
+  /** The response ends with the segment that reaches this number of bytes. */
+  readonly limitBytes: number;
+}
+
+/**
+ * All open streams of segments. A stream has no snapshot of the store, only its position and the chunk that it has just
+ * read. It continues when the requester has read that chunk.
+ */
+export class SegmentStreams {
+  readonly #service: Pick<NodeFacade, 'bodies' | 'log' | 'views'>;
+  readonly #stallMs: number;
+  readonly #open = new Set<ServerResponse>();
+
+  constructor(service: Pick<NodeFacade, 'bodies' | 'log' | 'views'>, stall = stallMs) {
+    this.#service = service;
+    this.#stallMs = stall;
+  }
+
+  /** Number of open streams. */
+  get size(): number {
+    return this.#open.size;
+  }
+
+  /**
+   * Sends the selected segments that are flushed now. Resolves when they are sent or the requester has disconnected.
+   * Throws `OVERLOADED` if too many streams are open. If the store cannot be read, it aborts the response and rejects.
+   */
+  async send(response: ServerResponse, selection: SegmentSelection): Promise<void> {
+    if (this.#open.size >= maxStreams) {
+      throw new GrapevineError(
+        'OVERLOADED',
+        `This node already has ${maxStreams} open streams of segments, which is the limit.`,
+        { retryAfterSeconds: 1 },
+      );
+    }
+    this.#open.add(response);
+    response.setTimeout(this.#stallMs, () => response.destroy());
+    response.writeHead(200, { 'content-type': 'application/octet-stream', 'cache-control': 'no-store' });
+    try {
+      await pipeline(Readable.from(this.#chunks(selection), { highWaterMark: 1 }), response);
+    } catch (error) {
+      if (!isPrematureClose(error)) throw error;
+    } finally {
+      this.#open.delete(response);
+    }
+  }
+
+  /** Aborts all streams. Requesters continue at other nodes. */
+  close(): void {
+    for (const response of this.#open) response.destroy();
+  }
+
+  async *#chunks({ since, origins, limitBytes }: SegmentSelection): AsyncGenerator<Uint8Array, void> {
+    const { views } = this.#service;
+    const held = views.expand(views.vector());
+    const had = views.expand(since);
+    let budget = limitBytes;
+    for (const origin of origins ?? [...held.keys()].sort()) {
+      const size = held.get(origin) ?? 0;
+      for (let seq = had.get(origin) ?? 0; seq < size && budget > 0; ) {
+        const segments = this.#service.log.segmentsFrom(origin, seq, Math.min(chunkBytes, budget));
+        const last = segments.at(-1);
+        if (last === undefined) {
+          if (await this.#service.bodies.fetchSegment(origin, seq)) continue;
+          break;
+        }
+        yield encodeFrames(segments);
+        await nextTurn();
+        budget -= segments.reduce((sum, segment) => sum + segment.length, 0);
+        seq = segmentHeadSize(last);
+      }
+    }
+  }
+}
+
+/** Whether the error only means that the requester disconnected. */
+function isPrematureClose(error: unknown): boolean {
+  return error instanceof Error && 'code' in error && error.code === 'ERR_STREAM_PREMATURE_CLOSE';
+}

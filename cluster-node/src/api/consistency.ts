@@ -1,0 +1,61 @@
+import { decodeToken, encodeToken, type Vector } from '@grapevine/shared/contracts/consistency-token.ts';
+import { limits } from '@grapevine/shared/contracts/limits.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import type { NodeFacade } from '../node-facade.ts';
+import { isClosing } from '../replication/closed-logs/closed-logs.ts';
+
+export interface Consistency {
+  readonly consistency: string;
+  readonly waitMs: number;
+}
+
+/**
+ * Waits until this node has everything that the consistency token covers. Throws `NOT_YET` after `waitMs` milliseconds.
+ * The error contains `have`, a token for what this node has.
+ */
+export async function awaitConsistency(service: NodeFacade, { consistency, waitMs }: Consistency): Promise<void> {
+  if (await service.waitFor(decodeToken(consistency), waitMs)) return;
+  throw notYet(service, waitMs);
+}
+
+function notYet(service: NodeFacade, waitMs: number): GrapevineError {
+  return new GrapevineError(
+    'NOT_YET',
+    `Node ${service.name} does not have everything that the token covers after ${waitMs} ms.`,
+    {
+      extensions: { have: encodeToken(service.views.vector()) },
+    },
+  );
+}
+
+/**
+ * How long a node waits for what a reader of a state already has, in milliseconds. The end of this time is reached only if messages were
+ * lost with a node, or the node is far behind.
+ */
+const maxPlaceMs = 5_000;
+
+/**
+ * Waits until this node has what the reader of a state has received from another one. Otherwise, it could take an older message for the newest
+ * of its key, and the reader would keep that.
+ */
+export async function awaitPlace(service: NodeFacade, since: Vector): Promise<void> {
+  await service.waitFor(since, maxPlaceMs);
+}
+
+/**
+ * Returns the vector from which the reader with this `token` continues. Origins that this node does not know are kept,
+ * because another node may have reported them. Their number is limited, so that the next token still has room for all
+ * origins of this node. Only a forged token exceeds that limit.
+ *
+ * Waits until this node knows which logs the token summarises, because it would send their messages again. Throws `NOT_YET` if that takes too long.
+ */
+export async function resumeVector(service: NodeFacade, token: string | undefined): Promise<Vector | undefined> {
+  if (token === undefined) return undefined;
+  const place = decodeToken(token);
+  const closings = new Map([...place].filter(([origin]) => isClosing(origin)));
+  if (closings.size > 0 && !(await service.waitFor(closings, maxPlaceMs))) throw notYet(service, maxPlaceMs);
+  const isKnown = (origin: string): boolean => service.head(origin) !== undefined || isClosing(origin);
+  const room = Math.max(0, limits.tokenOrigins - service.views.vector().size);
+  const unknown = [...place].filter(([origin]) => !isKnown(origin)).slice(0, room);
+  return new Map([...[...place].filter(([origin]) => isKnown(origin)), ...unknown]);
+}

@@ -1,0 +1,42 @@
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Request, RequestHandler } from 'express';
+import { Histogram, type Registry } from 'prom-client';
+import { scrapedMetrics } from '../metrics/scraped-metrics.ts';
+import type { Streams } from './streams/stream-handlers.ts';
+
+/** Creates the histogram of requests by method, route and status. Routes are patterns, so callers cannot create new series. */
+export function createRequestSeconds(registry: Registry): Histogram {
+  return new Histogram({
+    name: 'grapevine_http_request_duration_seconds',
+    help: 'Time from the request to the end of its response.',
+    // From a read from the page cache to the longest wait for acknowledgements.
+    buckets: [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30],
+    labelNames: ['method', 'route', 'status'],
+    registers: [registry],
+  });
+}
+
+/** Measures every request. */
+export function timeRequests(seconds: Histogram, clock: Clock): RequestHandler {
+  return (request, response, next) => {
+    const startedMs = clock.monotonicMs();
+    response.on('finish', () => {
+      const labels = { method: request.method, route: routeOf(request), status: response.statusCode };
+      seconds.observe(labels, (clock.monotonicMs() - startedMs) / 1000);
+    });
+    next();
+  };
+}
+
+export function observeStreams(registry: Registry, { messages, changes, segments }: Streams): void {
+  const { gauge } = scrapedMetrics(registry);
+  gauge('grapevine_node_streams', 'Open event streams.', () => messages.size);
+  gauge('grapevine_node_change_followers', 'Connected readers of the feed of topic changes.', () => changes.size);
+  gauge('grapevine_node_segment_streams', 'Open streams of segments to other nodes.', () => segments.size);
+}
+
+function routeOf(request: Request): string {
+  const route: unknown = request.route;
+  const path = (route as { path?: unknown } | undefined)?.path;
+  return typeof path === 'string' ? path : 'none';
+}

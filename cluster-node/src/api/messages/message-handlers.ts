@@ -1,0 +1,103 @@
+import { encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
+import { requireTopicName } from '@grapevine/shared/contracts/topic-name.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { type TopicAccess, topicAccess } from '@grapevine/shared/identity/topic-access.ts';
+import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
+import type { NodeFacade } from '../../node-facade.ts';
+import { messageJson } from '../../storage/views/message-json.ts';
+import type { ReadableViews } from '../../storage/views/readable-views.ts';
+import type { StoredEntry } from '../../storage/views/stored-entry.ts';
+import { viewsFor } from '../authorize.ts';
+import { isUnchanged } from '../conditional.ts';
+import { awaitPlace, resumeVector } from '../consistency.ts';
+import { type Handlers, responded } from '../dispatcher.ts';
+import { messageProof, type ProvablePlace } from './message-proof.ts';
+
+/** Maximum number of topics in one `sync`. Every entry is compared with each of them. */
+const maxTopics = 100;
+
+export function messageHandlers(
+  service: NodeFacade,
+  treeHash: TreeHash,
+): Handlers<'readMessages' | 'readMessage' | 'proveMessage' | 'sync' | 'erase'> {
+  return {
+    async readMessages({ ids }, { identity }) {
+      const views = viewsFor(identity, service);
+      const stored = await service.bodies.complete(ids.flatMap((id) => views.message(id) ?? []));
+      const found = new Map(stored.map((one) => [one.id, messageJson(one)]));
+      const erased = ids.filter((id) => !found.has(id) && views.locate(id) !== undefined);
+      return { items: ids.map((id) => found.get(id) ?? null), erased };
+    },
+    async readMessage({ id }, { identity, request, response }) {
+      const stored = requireMessage(viewsFor(identity, service), service.name, id);
+      // The id is a hash of the content, so it is a strong entity tag.
+      if (isUnchanged(request, response, `"${id}"`)) return responded;
+      const [message] = await service.bodies.complete([stored]);
+      if (message === undefined) throw erasedError(service.name, stored.entry, id);
+      return messageJson(message);
+    },
+    async proveMessage({ id }, { identity }) {
+      const views = viewsFor(identity, service);
+      const stored = views.message(id);
+      const [message] = stored === undefined ? [] : await service.bodies.complete([stored]);
+      const { origin, seq } = message?.entry ?? requirePlace(views, service.name, id);
+      return messageProof(service, treeHash, { id, origin, seq, entry: message?.entry });
+    },
+    async sync({ limit, erasures, newestPerKey, ...query }, { identity }) {
+      const since = (await resumeVector(service, query.since)) ?? new Map();
+      const topics = topicsIn(query.topics);
+      const views = viewsFor(identity, service);
+      if (newestPerKey) await awaitPlace(service, since);
+      const { items, vector, more } = newestPerKey
+        ? views.stateSince(since, topics, limit)
+        : views.since(since, topics, limit);
+      const complete = await service.bodies.complete(items);
+      return {
+        items: complete.map(messageJson),
+        token: encodeToken(vector),
+        more,
+        ...(erasures ? { erased: views.erasures(since, vector, topics) } : {}),
+      };
+    },
+    async erase({ ids, acks, timeoutMs }, { identity, response }) {
+      const access = topicAccess(identity, 'messages:erase');
+      const missing = ids.findIndex((id) => !isErasable(service, access, id));
+      if (missing !== -1) {
+        const detail = `Node ${service.name} has no message ${ids[missing]} that this caller may erase.`;
+        throw new GrapevineError('NOT_FOUND', detail, { extensions: { message: missing } });
+      }
+      const { results, token, acknowledged } = await service.erase(identity.subject, ids, { acks, timeoutMs });
+      response.statusCode = acknowledged ? 201 : 202;
+      return { heldBy: Math.min(...results.map((result) => result.heldBy)), token };
+    },
+  };
+}
+
+function requireMessage(views: ReadableViews, node: string, id: string): StoredEntry {
+  const stored = views.message(id);
+  if (stored !== undefined) return stored;
+  throw erasedError(node, requirePlace(views, node, id), id);
+}
+
+function erasedError(node: string, { origin, seq }: Pick<ProvablePlace, 'origin' | 'seq'>, id: string): GrapevineError {
+  const detail = `Node ${node} has erased message ${id}, entry ${seq} of origin ${origin}.`;
+  return new GrapevineError('ERASED', detail);
+}
+
+function requirePlace(views: ReadableViews, node: string, id: string): Pick<ProvablePlace, 'origin' | 'seq'> {
+  const place = views.locate(id);
+  if (place === undefined) throw new GrapevineError('NOT_FOUND', `Node ${node} has no message ${id}.`);
+  return place;
+}
+
+function topicsIn(names: readonly string[] = []): ReadonlySet<string> {
+  const topics = new Set(names.map(requireTopicName));
+  if (topics.size <= maxTopics) return topics;
+  throw new GrapevineError('INVALID_ARGUMENT', `topics: found ${topics.size}, expected at most ${maxTopics}.`);
+}
+
+/** If retention has erased a message, its topic is unknown, so only callers with access to all topics can erase it. */
+function isErasable({ views }: NodeFacade, access: TopicAccess, id: string): boolean {
+  const topic = views.topicOfMessage(id);
+  return topic === undefined ? access.isUnlimited && views.locate(id) !== undefined : access.allows(topic);
+}

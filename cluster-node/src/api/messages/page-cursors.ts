@@ -1,0 +1,61 @@
+/** Cursors for the position of a reader before and after a page of a topic. */
+import { decodeCursor, encodeCursor, notACursor, type TopicPosition } from '@grapevine/shared/contracts/cursor.ts';
+import type { MessagesResponse } from '@grapevine/shared/contracts/node-api.ts';
+import { decodeWatermarks, encodeWatermarks } from '@grapevine/shared/contracts/watermarks.ts';
+import { hlcFromHex, hlcToHex } from '@grapevine/shared/log/hlc.ts';
+import type { TopicPlace } from '../../storage/views/postings.ts';
+import { type Clocks, ReadProgress } from '../../storage/views/read-progress.ts';
+import type { Page, PageQuery } from '../../storage/views/views.ts';
+
+interface PageParameters {
+  readonly after?: string | undefined;
+  readonly before?: string | undefined;
+  readonly direction: 'forward' | 'backward';
+}
+
+type PageBounds = Pick<PageQuery, 'direction' | 'after' | 'before' | 'progress'>;
+
+/** Returns where a page lies. `watermarks` is the header of the request. Throws `INVALID_CURSOR`. */
+export function boundsOf({ after, before, direction }: PageParameters, watermarks: string): PageBounds {
+  const upper = before === undefined ? {} : { before: decodeCursor(before) };
+  if (after === undefined) return { direction, ...upper };
+  const position = decodeCursor(after);
+  const bounds = { direction, after: position, ...upper };
+  return direction === 'backward' ? bounds : { ...bounds, progress: progressOf(position, watermarks) };
+}
+
+/** Returns the cursors of a page from a node that has the messages up to `held`. */
+export function cursorsOf(
+  { items, stop }: Page,
+  { direction, progress = ReadProgress.none, after }: PageBounds,
+  held: Clocks,
+): Pick<MessagesResponse, 'watermarks' | 'lateCursors' | 'end'> {
+  const places = items.map(({ entry }): TopicPlace => entry);
+  const end = (direction === 'forward' && stop !== undefined ? placeOf(stop) : undefined) ?? places.at(-1);
+  const last = end ?? (direction === 'forward' && after !== undefined ? progress.place : undefined);
+  if (last === undefined) return {};
+  const late = places.filter((place) => progress.isBeyond(place));
+  const common = encodeWatermarks(progress.upTo(last, held));
+  return {
+    ...(late.length === places.length ? {} : { watermarks: common }),
+    ...(late.length === 0
+      ? {}
+      : { lateCursors: late.map((place) => cursorAt(place, encodeWatermarks(progress.upTo(place, held)))) }),
+    end: cursorAt(last, common),
+  };
+}
+
+function progressOf(position: TopicPosition, text: string): ReadProgress {
+  if (text === '') return new ReadProgress(placeOf(position));
+  const watermarks = decodeWatermarks(text);
+  if (watermarks === undefined) throw notACursor();
+  return new ReadProgress(placeOf(position), watermarks);
+}
+
+function placeOf(position: TopicPosition): TopicPlace {
+  return { ...position, hlc: hlcFromHex(position.hlc) };
+}
+
+function cursorAt({ hlc, origin, seq }: TopicPlace, watermarks: string): string {
+  return encodeCursor({ hlc: hlcToHex(hlc), origin, seq }) + watermarks;
+}

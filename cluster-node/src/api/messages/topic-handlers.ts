@@ -1,0 +1,87 @@
+import { hash } from 'node:crypto';
+import { encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
+import { encodeCursor } from '@grapevine/shared/contracts/cursor.ts';
+import { watermarksHeader } from '@grapevine/shared/contracts/headers.ts';
+import type { Topic } from '@grapevine/shared/contracts/node-api.ts';
+import { requireTopicName } from '@grapevine/shared/contracts/topic-name.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import type { NodeFacade } from '../../node-facade.ts';
+import type { MessageFilter } from '../../storage/views/message-filter.ts';
+import { messageJson } from '../../storage/views/message-json.ts';
+import { viewsFor } from '../authorize.ts';
+import { isUnchanged } from '../conditional.ts';
+import { type Exchange, type Handler, type Handlers, responded } from '../dispatcher.ts';
+import { boundsOf, cursorsOf } from './page-cursors.ts';
+
+type PageQuery = Parameters<Handler<'readPage'>>[0];
+
+export function topicHandlers(service: NodeFacade): Handlers<'listTopics' | 'readTopic' | 'readPage' | 'readState'> {
+  return {
+    listTopics({ limit, after }, { identity, request, response }) {
+      const start = after === undefined ? undefined : requireTopicName(after);
+      // Read one more than requested to find out whether there is a next page.
+      const found = viewsFor(identity, service).topics(limit + 1, start);
+      const items = found.slice(0, limit);
+      const next = found.length > items.length ? (items.at(-1)?.name ?? null) : null;
+      // The tag is weak and does not depend on the token, which differs between nodes.
+      const tag = hash('sha256', JSON.stringify([items, next]), 'base64url');
+      if (isUnchanged(request, response, `W/"${tag}"`)) return responded;
+      return { items, next, token: encodeToken(service.views.vector()) };
+    },
+    readTopic({ topic: name }, { identity, request, response }) {
+      const topic = viewsFor(identity, service).topic(name);
+      if (topic === undefined)
+        throw new GrapevineError('NOT_FOUND', `Nothing has been published to the topic ${name}.`);
+      return isUnchanged(request, response, `"${topic.digest}.${topic.count}"`) ? responded : topic;
+    },
+    readPage: pageHandler(service, false),
+    readState: pageHandler(service, true),
+  };
+}
+
+/** A topic without messages returns an empty page, because readers may start before the first writer. */
+function pageHandler(service: NodeFacade, newestPerKey: boolean) {
+  return async (query: PageQuery, { identity, request, response }: Exchange) => {
+    const { topic: name, limit } = query;
+    const watermarks = String(request.headers[watermarksHeader] ?? '');
+    const bounds = boundsOf(query, watermarks);
+    const views = viewsFor(identity, service);
+    const topic = views.topic(name) ?? emptyTopic(name);
+    if (isUnchanged(request, response, pageTag(topic, query, watermarks))) return responded;
+    const page = views.page({ topic: name, limit, ...bounds, filter: filterOf(query), newestPerKey });
+    const { items, hasNext, hasPrevious, stop } = page;
+    const { vector, clocks } = views.reach();
+    const complete = await service.bodies.complete(items);
+    return {
+      topic,
+      items: complete.map(messageJson),
+      hasNext,
+      hasPrevious,
+      ...(stop === undefined ? {} : { stop: encodeCursor(stop) }),
+      ...cursorsOf(page, bounds, clocks),
+      token: encodeToken(vector),
+    };
+  };
+}
+
+/**
+ * Returns an entity tag made from everything that the page depends on. So all nodes with the same messages return the
+ * same tag. It is weak, because the token in the response differs between nodes.
+ */
+function pageTag({ digest, count }: Topic, query: PageQuery, watermarks: string): string {
+  const { limit, direction, after, before } = query;
+  const others = [...Object.values(filterOf(query)), watermarks || undefined];
+  // Hash these values, because authors may contain any characters and watermarks may be long.
+  const chosen = others.every((value) => value === undefined)
+    ? ''
+    : hash('sha256', JSON.stringify(others), 'base64url');
+  return `W/"${digest}.${count}.${limit}.${direction}.${after ?? ''}.${before ?? ''}${chosen}"`;
+}
+
+function filterOf({ author, key, fromMs, untilMs }: PageQuery): MessageFilter {
+  return { author, key, fromMs, untilMs };
+}
+
+function emptyTopic(name: string): Topic {
+  return { name, count: 0, digest: '0'.repeat(64), lastHlc: '0'.repeat(16) };
+}

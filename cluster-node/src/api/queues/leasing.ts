@@ -1,0 +1,37 @@
+import type { LeaseResponse, SettleRequest, WorkResponse } from '@grapevine/shared/contracts/queue-api.ts';
+import type { Identity } from '@grapevine/shared/identity/identity.ts';
+import type { LeaseWait, QueueService } from '../../queues/driver/queue-service.ts';
+import { requireGroupAccess } from './queue-access.ts';
+
+/** Leases jobs for a worker. The group may get other topics while the request waits for its owner, so the jobs themselves are checked. */
+export async function leaseFor(
+  queues: QueueService,
+  identity: Identity,
+  group: string,
+  wait: LeaseWait,
+): Promise<LeaseResponse> {
+  const response = await queues.lease(group, wait);
+  const topics = response.jobs.map(({ message }) => message.topic);
+  try {
+    requireGroupAccess(identity, group, topics);
+  } catch (error) {
+    const settlements = response.jobs.map(({ receipt }) => ({ receipt, outcome: 'release' }) as const);
+    await queues.settle(group, { settlements });
+    throw error;
+  }
+  return response;
+}
+
+/** Settles jobs and leases the next ones. */
+export async function workFor(
+  queues: QueueService,
+  identity: Identity,
+  group: string,
+  settlements: SettleRequest,
+  wait: LeaseWait,
+): Promise<WorkResponse> {
+  const { results } = await queues.settle(group, settlements);
+  // The worker has to learn what was settled. Its next request reports the error if that persists.
+  const { jobs } = await leaseFor(queues, identity, group, wait).catch(() => ({ jobs: [] }));
+  return { results, jobs };
+}

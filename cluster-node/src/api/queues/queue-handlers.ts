@@ -1,0 +1,62 @@
+import { encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
+import type { queueOperations } from '@grapevine/shared/contracts/operations.ts';
+import { leaseCallHeader, leaseCallSchema } from '@grapevine/shared/contracts/queue-api.ts';
+import { closeSignal } from '@grapevine/shared/http/close-signal.ts';
+import { parseInput } from '@grapevine/shared/http/parse.ts';
+import type { LeaseWait, QueueService } from '../../queues/driver/queue-service.ts';
+import type { Exchange, Handlers } from '../dispatcher.ts';
+import type { RequestBatchOptions } from '../request-batch.ts';
+import { leaseFor, workFor } from './leasing.ts';
+import { hasGroupAccess, requireGroupAccess } from './queue-access.ts';
+import { workForEach } from './work-batch.ts';
+
+export function queueHandlers(
+  queues: QueueService,
+  batches: RequestBatchOptions,
+): Handlers<keyof typeof queueOperations> {
+  /** Lets only callers with access to the group and its topics through to `handle`. */
+  const inGroup =
+    <Request extends { readonly group: string }, Result>(
+      handle: (request: Request, exchange: Exchange) => Promise<Result>,
+    ) =>
+    async (request: Request, exchange: Exchange): Promise<Result> => {
+      requireGroupAccess(exchange.identity, request.group, await queues.topicsOf(request.group));
+      return handle(request, exchange);
+    };
+  return {
+    workBatch: ({ works }, { request }) => workForEach(queues, batches, works, closeSignal(request.socket)),
+    work: inGroup(({ group, settlements, count, waitMs }, exchange) =>
+      workFor(queues, exchange.identity, group, { settlements }, waitOf(count, waitMs, exchange)),
+    ),
+    lease: inGroup(({ group, count, waitMs }, exchange) =>
+      leaseFor(queues, exchange.identity, group, waitOf(count, waitMs, exchange)),
+    ),
+    settle: inGroup(({ group, settlements }) => queues.settle(group, { settlements })),
+    extend: inGroup(({ group, receipts }) => queues.extend(group, receipts)),
+    abandon: inGroup(({ group, calls }) => queues.abandon(group, calls)),
+    removeGroup: inGroup(({ group }) => queues.remove(group)),
+    replayGroup: inGroup(({ group, fromMs }) => queues.replay(group, { fromMs })),
+    inspectGroup: inGroup(async ({ group, ...part }, { identity }) => {
+      const report = await queues.inspect(group, part);
+      // The group may have got other topics meanwhile.
+      requireGroupAccess(identity, group, [...report.topics, ...report.unsettled.map(({ topic }) => topic)]);
+      return report;
+    }),
+    async defineGroup({ group, ...settings }, { identity }) {
+      const current = await queues.topicsOf(group, settings.topics ?? [group]);
+      requireGroupAccess(identity, group, [...(settings.topics ?? []), ...current]);
+      await queues.define(group, settings);
+    },
+    listGroups: (part, { identity }) => queues.list(part, (group, topics) => hasGroupAccess(identity, group, topics)),
+    vote(question) {
+      const { requestId, agreed, vector, isRecovering, doubts } = queues.vote(question);
+      return { requestId, agreed: [...agreed], vector: encodeToken(vector), isRecovering, doubts: [...doubts] };
+    },
+  };
+}
+
+function waitOf(count: number, waitMs: number, { request: { headers, socket } }: Exchange): LeaseWait {
+  const header = headers[leaseCallHeader];
+  const call = header === undefined ? undefined : parseInput(leaseCallSchema, header, leaseCallHeader);
+  return { count, waitMs, call, signal: closeSignal(socket) };
+}

@@ -1,0 +1,103 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
+import { publishBatchResponseSchema } from '@grapevine/shared/contracts/publish-batch.ts';
+import { leaseResponseSchema, workResponseSchema } from '@grapevine/shared/contracts/queue-api.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { problemSchema } from '@grapevine/shared/errors/problem.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import { FakeNode } from '@grapevine/test/fixtures/fake-node.ts';
+import { clusterKeys, vouched } from '@grapevine/test/fixtures/node-http.ts';
+import { workForEach } from './work-batch.ts';
+
+test('workers that share a request get the results and the next job of their own group', async (t) => {
+  const node = new FakeNode('node-1', clusterKeys, [], new Map());
+  await node.start();
+  t.after(() => node.stop());
+  const post = async (path, body) => {
+    const headers = { 'content-type': 'application/json', ...vouched() };
+    return (await fetch(node.url + path, { method: 'POST', headers, body: JSON.stringify(body) })).json();
+  };
+  const receipts = new Map<string, string>();
+  for (const topic of ['invoices', 'mails']) {
+    await post('/v1/messages', {
+      messages: ['first', 'second'].map((body) => ({ topic, body: `${topic}: ${body}` })),
+    });
+    const { jobs } = leaseResponseSchema.parse(await post(`/v1/queues/${topic}/lease`, {}));
+    receipts.set(topic, jobs[0]?.receipt ?? '');
+  }
+  const workOf = (group: string, more: object = {}, granted = ['queues:work', 'messages:read']) => ({
+    identity: vouched(granted, 'ann')[identityHeader],
+    requestId: `about-${group}`,
+    group,
+    request: { settlements: [{ outcome: 'done', receipt: receipts.get(group) }], ...more },
+  });
+  const works = [
+    workOf('invoices'),
+    workOf('mails', {}, ['queues:work:invoices', 'messages:read']),
+    workOf('mails', { count: 2 }),
+    workOf('mails', { waitMs: 1 }),
+    { ...workOf('mails'), group: 'not allowed' },
+    { ...workOf('mails'), identity: 'forged' },
+    workOf('mails'),
+  ];
+  const { responses } = publishBatchResponseSchema.parse(await post('/v1/works', { works }));
+  assert.deepEqual(
+    responses.map(({ status }) => status),
+    [200, 403, 400, 400, 400, 401, 200],
+  );
+  assert.equal(problemSchema.parse(responses[1]?.body).requestId, 'about-mails');
+  for (const [i, group] of [
+    [0, 'invoices'],
+    [6, 'mails'],
+  ] as const) {
+    const { results, jobs } = workResponseSchema.parse(responses[i]?.body);
+    assert.deepEqual([results, jobs.map(({ message }) => message.body)], [['settled'], [`${group}: second`]]);
+  }
+  const text = await (await fetch(`${node.url}/metrics`)).text();
+  assert.match(
+    text,
+    /duration_seconds_count\{(?=[^}]*route="\/v1\/queues\/:group\/work")(?=[^}]*status="200")[^}]*\} 2\n/,
+  );
+  for (const invalid of [[], Array(101).fill(works[0]), 'x']) {
+    assert.equal(problemSchema.parse(await post('/v1/works', { works: invalid })).code, 'INVALID_ARGUMENT');
+  }
+});
+
+test('neighbouring requests of one caller for one group are served as one, with at most 100 settlements', async () => {
+  const calls = [];
+  const queues = {
+    topicsOf: async (group) => [group],
+    settle: async (group, { settlements }) => {
+      calls.push(`${group}: ${settlements.length}`);
+      if (group === 'gone') throw new GrapevineError('NO_GROUP', 'There is no such group.');
+      return { results: settlements.map(({ receipt }) => Number(receipt.split('.')[1])) };
+    },
+    // Two jobs are left.
+    lease: async (topic, { count }) => ({ jobs: [1, 2].slice(0, count).map((seq) => ({ message: { topic, seq } })) }),
+  };
+  const caller = { subject: 'ann', scopes: ['queues:work', 'messages:read'] };
+  const options = {
+    verifier: { verify: () => caller },
+    failures: { errorFor: (error) => error },
+    clock: systemClock,
+    requestSeconds: { observe: () => {} },
+  };
+  const workOf = (group, ...seqs) => {
+    const settlements = seqs.map((seq) => ({ outcome: 'done', receipt: `${'a'.repeat(32)}.${seq}.1.1.1` }));
+    return { identity: '', group, request: { settlements } };
+  };
+  const many = (length) => workOf('mails', ...Array(length).fill(9));
+  const works = [workOf('jobs', 1, 2), workOf('jobs', 3), workOf('jobs', 4), workOf('gone', 5), workOf('gone', 6)];
+  const { responses } = await workForEach(
+    queues,
+    options,
+    [...works, many(60), many(40), many(1)],
+    new AbortController().signal,
+  );
+  assert.deepEqual(calls, ['jobs: 4', 'gone: 2', 'mails: 100', 'mails: 1']);
+  assert.deepEqual(
+    responses.slice(0, 5).map(({ body }) => body.code ?? [body.results, body.jobs.map(({ message }) => message.seq)]),
+    [[[1, 2], [1]], [[3], [2]], [[4], []], 'NO_GROUP', 'NO_GROUP'],
+  );
+});

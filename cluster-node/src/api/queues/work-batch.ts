@@ -1,0 +1,63 @@
+import { limits } from '@grapevine/shared/contracts/limits.ts';
+import { operations, type RequestOf, type ResponseOf } from '@grapevine/shared/contracts/operations.ts';
+import { groupNameSchema, type SettleRequest } from '@grapevine/shared/contracts/queue-api.ts';
+import { parseInput } from '@grapevine/shared/http/parse.ts';
+import { type Identity, requireScope } from '@grapevine/shared/identity/identity.ts';
+import { z } from 'zod';
+import type { QueueService } from '../../queues/driver/queue-service.ts';
+import { type BatchRoute, type Outcome, type RequestBatchOptions, type Run, respondToEach } from '../request-batch.ts';
+import { workFor } from './leasing.ts';
+import { requireGroupAccess } from './queue-access.ts';
+
+const { path, scope, body } = operations.work;
+
+/** In a batch, each worker gets one job at most, because the jobs of all are in one response. */
+const singleWorkSchema = body.extend({ count: z.literal(1).default(1), waitMs: z.literal(0).default(0) });
+
+interface SingleWork extends SettleRequest {
+  readonly group: string;
+}
+
+/** Does the work of several workers. BFFs combine their requests like publishes. */
+export async function workForEach(
+  queues: QueueService,
+  options: RequestBatchOptions,
+  works: RequestOf<'workBatch'>['works'],
+  signal: AbortSignal,
+): Promise<ResponseOf<'workBatch'>> {
+  const route: BatchRoute<(typeof works)[number], SingleWork> = {
+    path,
+    decode(identity, { group, request }) {
+      requireScope(identity, scope);
+      const name = parseInput(groupNameSchema, group, 'group');
+      return { group: name, settlements: parseInput(singleWorkSchema, request, 'request').settlements };
+    },
+    canJoin: (run, next) =>
+      run[0].group === next.group && settlementsIn(run) + next.settlements.length <= limits.leasedJobs,
+    serve: (identity, run) => workForAll(queues, identity, run, signal),
+  };
+  return { responses: await respondToEach(options, route, works) };
+}
+
+/** Settles the jobs of several workers, and leases one for each, as far as these fit into one response. The others ask again. */
+async function workForAll(
+  queues: QueueService,
+  identity: Identity,
+  run: Run<SingleWork>,
+  signal: AbortSignal,
+): Promise<Outcome[]> {
+  const [{ group }] = run;
+  requireGroupAccess(identity, group, await queues.topicsOf(group));
+  const settlements = run.flatMap((work) => work.settlements);
+  const wait = { count: run.length, waitMs: 0, signal };
+  const { results, jobs } = await workFor(queues, identity, group, { settlements }, wait);
+  let end = 0;
+  return run.map(({ settlements: { length } }, i) => {
+    end += length;
+    return { status: 200, body: { results: results.slice(end - length, end), jobs: jobs.slice(i, i + 1) } };
+  });
+}
+
+function settlementsIn(run: Run<SingleWork>): number {
+  return run.reduce((sum, { settlements }) => sum + settlements.length, 0);
+}

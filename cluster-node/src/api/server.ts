@@ -1,0 +1,107 @@
+import type { RequestListener } from 'node:http';
+import type { OperationName, queueOperations } from '@grapevine/shared/contracts/operations.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { type ListeningServer, type ListenOptions, listen } from '@grapevine/shared/http/listen.ts';
+import type { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
+import { requestIdOf, sendProblem } from '@grapevine/shared/http/problem-handler.ts';
+import { createInternalServer } from '@grapevine/shared/http/tls-server.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import { traceRequests } from '@grapevine/shared/telemetry/tracing/trace-requests.ts';
+import type { Tracing } from '@grapevine/shared/telemetry/tracing/tracing.ts';
+import { type Request, type Response, Router } from 'express';
+import type { Logger } from 'pino';
+import type { Registry } from 'prom-client';
+import type { QueueService } from '../queues/driver/queue-service.ts';
+import { clusterHandlers } from './cluster/cluster-handlers.ts';
+import type { CompareOptions } from './cluster/compare-with.ts';
+import { logHandlers } from './cluster/log-handlers.ts';
+import { SegmentStreams } from './cluster/segment-streams.ts';
+import { type DispatcherOptions, type Handlers, routeOperations } from './dispatcher.ts';
+import { Failures } from './failures.ts';
+import { routeHealth } from './health-routes.ts';
+import { createRequestSeconds, observeStreams, timeRequests } from './http-metrics.ts';
+import { messageHandlers } from './messages/message-handlers.ts';
+import { publishHandlers } from './messages/publish-handlers.ts';
+import { schemaHandlers } from './messages/schema-handlers.ts';
+import { topicHandlers } from './messages/topic-handlers.ts';
+import { queueHandlers } from './queues/queue-handlers.ts';
+import { ChangeHub } from './streams/change-hub.ts';
+import { type Streams, streamHandlers } from './streams/stream-handlers.ts';
+import { StreamHub } from './streams/stream-hub.ts';
+
+export interface NodeHttpOptions extends DispatcherOptions, CompareOptions {
+  /** Undefined if work queues are off. */
+  readonly queues?: QueueService | undefined;
+  readonly metrics: Registry;
+  readonly logger: Logger;
+  readonly clock: Clock;
+  /** Certificates, if the API requires TLS and client certificates. */
+  readonly tls?: MutualTls | undefined;
+  /** Exports spans, if tracing is configured. */
+  readonly tracing?: Tracing | undefined;
+}
+
+/**
+ * Timeout for idle connections, in milliseconds. It must exceed that of all callers' pools (4 s). Otherwise a caller
+ * could send a request on a connection that is being closed.
+ */
+const keepAliveTimeoutMs = 65_000;
+/** Time limit for receiving a whole request, in milliseconds. */
+const requestTimeoutMs = 30_000;
+/** Maximum size of the request line and headers: two consistency tokens of 1,024 origins (30 KiB each) and the rest. */
+const maxHeaderBytes = 80 * 1024;
+
+/** Serves the node API. `stop` first ends all streams, because some never end by themselves and others take long. */
+export async function startNodeHttp(options: NodeHttpOptions, address: ListenOptions): Promise<ListeningServer> {
+  const streams = {
+    messages: new StreamHub(options.service),
+    changes: new ChangeHub(options.service.views),
+    segments: new SegmentStreams(options.service),
+  };
+  const closeStreams = (): void => {
+    for (const kind of Object.values(streams)) kind.close();
+    options.queues?.endWaits();
+  };
+  const limits = {
+    maxHeaderSize: maxHeaderBytes,
+    keepAliveTimeout: keepAliveTimeoutMs,
+    requestTimeout: requestTimeoutMs,
+  };
+  observeStreams(options.metrics, streams);
+  const server = createInternalServer(limits, nodeApi(options, streams), options.tls);
+  try {
+    return await listen(server, { ...address, endStreams: closeStreams });
+  } catch (error) {
+    closeStreams();
+    throw error;
+  }
+}
+
+/** A router without an app, which would replace the prototypes of every request and response. So these have only Node's own members. */
+function nodeApi(options: NodeHttpOptions, streams: Streams): RequestListener {
+  const { service, queues, treeHash, metrics } = options;
+  const requestSeconds = createRequestSeconds(metrics);
+  const failures = new Failures(service, options.logger);
+  const batches = { ...options, failures, requestSeconds };
+  const handlers: Handlers<Exclude<OperationName, keyof typeof queueOperations>> = {
+    ...publishHandlers(service, batches),
+    ...topicHandlers(service),
+    ...messageHandlers(service, treeHash),
+    ...streamHandlers(service, streams),
+    ...schemaHandlers(service, options.maxBodyBytes),
+    ...logHandlers(service, treeHash),
+    ...clusterHandlers(options),
+  };
+  const router = Router();
+  router.use(timeRequests(requestSeconds, options.clock));
+  routeHealth(router, service, metrics, queues);
+  router.use(traceRequests(options.tracing));
+  routeOperations(router, { ...handlers, ...(queues && queueHandlers(queues, batches)) }, options);
+  return (request, response) =>
+    router(request as Request, response as Response, (thrown: unknown) => {
+      const { method = '', url = '' } = request;
+      const [path = ''] = url.split('?', 1);
+      const error = thrown ?? new GrapevineError('NOT_FOUND', `This API has no path ${path}.`);
+      sendProblem(request, response, failures.errorFor(error, { requestId: requestIdOf(request), method, path }));
+    });
+}

@@ -1,0 +1,103 @@
+import type { ServerResponse } from 'node:http';
+import { encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
+import { type ChangesEvent, streamKeepAliveMs, type Topic } from '@grapevine/shared/contracts/node-api.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import type { Views } from '../../storage/views/views.ts';
+
+/** Maximum number of followers. Each is a BFF, not a client of one. */
+const maxFollowers = 256;
+/**
+ * Shortest time between two events, in milliseconds. Followers get at most 200 per second, regardless of the number of commits, and learn of
+ * most changes immediately.
+ */
+const pauseMs = 5;
+/** Maximum number of topics in one event, about 150 bytes each. The event is sent as soon as there are so many. */
+const maxTopics = 1_000;
+/** Unsent bytes after which a follower is disconnected. It then reconnects and starts with the current state. */
+const maxUnsentBytes = 1024 * 1024;
+
+/**
+ * Reports changed topics to connected followers. Their cached data about other topics remains valid while they are
+ * connected.
+ */
+export class ChangeHub {
+  readonly #views: Pick<Views, 'onTopics' | 'vector'>;
+  readonly #followers = new Set<ServerResponse>();
+  readonly #unsubscribe: () => void;
+  readonly #heartbeat: NodeJS.Timeout;
+  /** The latest state of each changed topic, by name. */
+  #changed = new Map<string, ChangesEvent['topics'][number]>();
+  /** Runs while the next event has to wait. */
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(views: Pick<Views, 'onTopics' | 'vector'>) {
+    this.#views = views;
+    this.#unsubscribe = views.onTopics((topics) => this.#collect(topics));
+    this.#heartbeat = setInterval(() => this.#send(': keep-alive\n\n'), streamKeepAliveMs);
+  }
+
+  get size(): number {
+    return this.#followers.size;
+  }
+
+  /**
+   * Sends the current state, and then every change until the follower disconnects. Throws `OVERLOADED` if there are too
+   * many.
+   */
+  open(response: ServerResponse): void {
+    if (this.#followers.size >= maxFollowers) {
+      throw new GrapevineError(
+        'OVERLOADED',
+        `This node already has ${maxFollowers} followers of changes, which is the limit.`,
+        {
+          retryAfterSeconds: 1,
+        },
+      );
+    }
+    // Send the collected changes to the existing followers first. They are already part of the new follower's state.
+    this.#flush();
+    response.writeHead(200, {
+      'content-type': 'text/event-stream',
+      'cache-control': 'no-store',
+      'x-accel-buffering': 'no',
+    });
+    response.write(eventOf({ token: encodeToken(this.#views.vector()), topics: [] }));
+    this.#followers.add(response);
+    response.once('close', () => this.#followers.delete(response));
+  }
+
+  /** Ends all streams. Followers reconnect to other nodes. */
+  close(): void {
+    clearInterval(this.#heartbeat);
+    clearTimeout(this.#timer);
+    this.#unsubscribe();
+    for (const response of this.#followers) response.end();
+  }
+
+  #collect(topics: readonly Topic[]): void {
+    if (this.#followers.size === 0) return;
+    for (const { name, count, digest } of topics) this.#changed.set(name, { name, count, digest });
+    if (this.#timer === undefined || this.#changed.size >= maxTopics) this.#flush();
+  }
+
+  #flush(): void {
+    clearTimeout(this.#timer);
+    this.#timer = undefined;
+    if (this.#changed.size === 0) return;
+    const topics = [...this.#changed.values()];
+    this.#changed = new Map();
+    this.#timer = setTimeout(() => this.#flush(), pauseMs);
+    this.#send(eventOf({ token: encodeToken(this.#views.vector()), topics }));
+  }
+
+  #send(text: string): void {
+    for (const response of this.#followers) {
+      if (response.writableLength > maxUnsentBytes) response.destroy();
+      else response.write(text);
+    }
+  }
+}
+
+function eventOf(event: ChangesEvent): string {
+  return `event: changes\ndata: ${JSON.stringify(event)}\n\n`;
+}

@@ -1,0 +1,170 @@
+import type { ServerResponse } from 'node:http';
+import { decodeToken, encodeToken, type Vector } from '@grapevine/shared/contracts/consistency-token.ts';
+import { streamKeepAliveMs } from '@grapevine/shared/contracts/node-api.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { erasuresTopic } from '@grapevine/shared/log/internal-topics.ts';
+import type { NodeFacade } from '../../node-facade.ts';
+import { DataDamage } from '../../storage/store/damage.ts';
+import { type ReadableViews, readableViews } from '../../storage/views/readable-views.ts';
+import type { CompleteEntry, StoredEntry } from '../../storage/views/stored-entry.ts';
+import { EventStream, type StreamContent, type StreamPage } from './event-stream.ts';
+import { erasureParts, messageParts } from './stream-format.ts';
+
+/** Maximum number of open streams. Each may buffer about 1 MiB of unsent events, and every commit wakes all of them. */
+const maxStreams = 1_000;
+/**
+ * Number of entries that are read in one round for all streams together, and for each of them. A round of short messages takes a few
+ * milliseconds.
+ */
+const roundItems = 1_024;
+const maxPageItems = 512;
+const minPageItems = 32;
+
+/**
+ * All open event streams of a node. A stream only has a position in the logs, and messages are read from the store. So
+ * a slow reader costs no memory and loses nothing. Streams are served in rounds, one page each, and the event loop runs
+ * between rounds: readers that catch up cannot delay publishes. Readers at the same position share one read.
+ */
+export class StreamHub {
+  readonly #service: Pick<NodeFacade, 'bodies' | 'views' | 'onCommit' | 'suspect'>;
+  readonly #streams = new Set<EventStream>();
+  /** Streams whose next message is being fetched from the archive. */
+  readonly #fetching = new Set<EventStream>();
+  readonly #unsubscribe: () => void;
+  readonly #heartbeat: NodeJS.Timeout;
+  #roundScheduled = false;
+
+  constructor(service: Pick<NodeFacade, 'bodies' | 'views' | 'onCommit' | 'suspect'>) {
+    this.#service = service;
+    this.#unsubscribe = service.onCommit(() => {
+      for (const stream of this.#streams) stream.wake();
+      this.#schedule();
+    });
+    this.#heartbeat = setInterval(() => this.beat(), streamKeepAliveMs);
+  }
+
+  /** Number of open streams. */
+  get size(): number {
+    return this.#streams.size;
+  }
+
+  /**
+   * Sends the messages or erasures of `topic` (or of all topics if undefined) that `since` does not cover and `access` allows, and then new
+   * ones until the client disconnects. With `newestPerKey`, sends only messages that are the newest of their key at that time. Throws
+   * `OVERLOADED` if too many streams are open.
+   */
+  open(response: ServerResponse, content: StreamContent, since: Vector): void {
+    if (this.#streams.size >= maxStreams) {
+      throw new GrapevineError('OVERLOADED', `This node already has ${maxStreams} open streams, which is the limit.`, {
+        retryAfterSeconds: 1,
+      });
+    }
+    const stream = new EventStream(response, content, since);
+    this.#streams.add(stream);
+    response.once('close', () => this.#streams.delete(stream));
+    response.on('drain', () => {
+      stream.drained();
+      this.#schedule();
+    });
+    this.#schedule();
+  }
+
+  /** Sends keep-alives to idle streams, and closes those whose clients do not read. */
+  beat(): void {
+    for (const stream of this.#streams) stream.beat();
+  }
+
+  /** Ends all streams. Readers resume at other nodes with their tokens. */
+  close(): void {
+    clearInterval(this.#heartbeat);
+    this.#unsubscribe();
+    for (const stream of this.#streams) stream.end();
+  }
+
+  #schedule(): void {
+    if (this.#roundScheduled) return;
+    this.#roundScheduled = true;
+    setImmediate(() => {
+      this.#roundScheduled = false;
+      this.#round();
+    });
+  }
+
+  #round(): void {
+    const pages = new Map<string, StreamPage>();
+    const ready = [...this.#streams].filter((stream) => stream.isReady && !this.#fetching.has(stream));
+    const items = Math.max(minPageItems, Math.min(maxPageItems, Math.floor(roundItems / ready.length)));
+    for (const stream of ready) {
+      const key = `${stream.token} ${stream.topic ?? ''} ${stream.access.key} ${stream.ofErasures} ${stream.newestPerKey}`;
+      const page = pages.get(key) ?? this.#tryRead(stream, items);
+      if (page === undefined) continue;
+      pages.set(key, page);
+      stream.deliver(page);
+      if (stream.isReady) this.#schedule();
+    }
+  }
+
+  /**
+   * Reads the next page of a stream. If it reaches damaged data, the stream ends, and its reader resumes at another
+   * node.
+   */
+  #tryRead(stream: EventStream, items: number): StreamPage | undefined {
+    try {
+      return this.#read(stream, items);
+    } catch (error) {
+      if (!(error instanceof DataDamage)) throw error;
+      this.#service.suspect(error);
+      this.#end(stream);
+      return undefined;
+    }
+  }
+
+  #end(stream: EventStream): void {
+    this.#streams.delete(stream);
+    stream.end();
+  }
+
+  /** Continues the stream once the body of its next message is here. If that fails, the reader resumes at another node. */
+  #fetch(stream: EventStream, next: StoredEntry): void {
+    this.#fetching.add(stream);
+    const fetched = this.#service.bodies.complete([next]).finally(() => this.#fetching.delete(stream));
+    fetched.then(
+      () => this.#schedule(),
+      () => this.#end(stream),
+    );
+  }
+
+  /** Ends the page before a message whose body has to be fetched. Returns undefined if that is the first one. */
+  #read(stream: EventStream, items: number): StreamPage | undefined {
+    const { vector: since, topic, access } = stream;
+    const views = readableViews(this.#service.views, access);
+    const topics = new Set(topic === undefined ? [] : [topic]);
+    if (stream.ofErasures) return readErasures(views, stream, topics, items);
+    const found = stream.newestPerKey ? views.stateSince(since, topics, items) : views.since(since, topics, items);
+    const complete: CompleteEntry[] = [];
+    let next: StoredEntry | undefined;
+    for (const item of found.items) {
+      const ready = this.#service.bodies.ready(item);
+      if (ready === undefined) {
+        next = item;
+        break;
+      }
+      complete.push(ready);
+    }
+    const parts = messageParts(complete, since);
+    if (next === undefined) return { parts, vector: found.vector, token: encodeToken(found.vector), more: found.more };
+    const last = parts.at(-1);
+    if (last !== undefined) return { parts, vector: decodeToken(last.token), token: last.token, more: true };
+    this.#fetch(stream, next);
+    return undefined;
+  }
+}
+
+/** Reads the next erasures of a stream. */
+function readErasures(views: ReadableViews, stream: EventStream, topics: Set<string>, items: number): StreamPage {
+  // No reader has access to the topic of these records, so this finds no messages, only how far one page reaches.
+  const { vector, more } = views.since(stream.vector, new Set([erasuresTopic]), items);
+  const token = encodeToken(vector);
+  const erased = views.erasures(stream.vector, vector, topics);
+  return { parts: erasureParts(erased, stream.token, token), vector, token, more };
+}

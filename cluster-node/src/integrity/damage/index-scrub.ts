@@ -1,0 +1,37 @@
+import { unlessDamaged } from '../../storage/store/damage.ts';
+import type { LogStore } from '../../storage/store/log-store.ts';
+import { repairIndexRun } from '../../storage/store/repair-index-run.ts';
+import { readManifest } from '../../storage/store/run-manifest.ts';
+import type { Repairer } from './repairer.ts';
+
+/** The numbers of the two indexes in `Indexes`. */
+const indexNumbers = [0, 1];
+/** Chunks checked in one turn of the event loop. A chunk is one page. */
+const sliceChunks = 64;
+
+/**
+ * Restores the sort order of the indexes' runs. Records lost by the damage or by this repair are added again when the scrub
+ * checks the segments of their entries, so this must run first. Yields the number of pages read since the last yield and
+ * returns whether anything was damaged.
+ */
+export async function* scrubIndexes(
+  store: Pick<LogStore, 'flushed' | 'maintain'>,
+  repairer: Repairer,
+): AsyncGenerator<number, boolean> {
+  let isDamaged = false;
+  for (const index of indexNumbers) {
+    for (const { id } of unlessDamaged(() => readManifest(store.flushed, index))?.runs ?? []) {
+      for (let from: number | undefined = 0; from !== undefined; ) {
+        const start: number = from;
+        const { next, repaired } = await store.maintain((batch) =>
+          repairIndexRun(batch, index, id, start, sliceChunks),
+        );
+        if (repaired > 0) repairer.countRepairedViews(repaired, { index, run: id });
+        isDamaged ||= repaired > 0;
+        yield sliceChunks;
+        from = next;
+      }
+    }
+  }
+  return isDamaged;
+}

@@ -1,0 +1,212 @@
+import { equalBytes } from '@grapevine/shared/log/bytes.ts';
+import type { SignedHead } from '@grapevine/shared/log/head.ts';
+import { Frontier } from '@grapevine/shared/merkle/frontier.ts';
+import { peaks } from '@grapevine/shared/merkle/geometry.ts';
+import { hashAt, hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
+import type { NodeReader } from '@grapevine/shared/merkle/tree-reader.ts';
+import { DataDamage, unlessDamaged } from '../../storage/store/damage.ts';
+import { sizeOf } from '../../storage/store/head-record.ts';
+import type { KeyValueReader } from '../../storage/store/key-value.ts';
+import { seqKey, seqOfKey, seqsFrom } from '../../storage/store/keys.ts';
+import type { NodeRun } from '../../storage/store/log-store.ts';
+import { readQuarantined, type Stretch } from '../../storage/store/quarantine.ts';
+import { treeOf } from '../../storage/store/stored-log.ts';
+import { type FoundSegment, type LogChecks, readSegment } from './read-segment.ts';
+
+/** Damage in a log. */
+export type Finding =
+  /** The segment that belongs here is missing, or its bytes are damaged. */
+  | ({ readonly kind: 'segment'; readonly reason: string; readonly bytes: Uint8Array | undefined } & Stretch)
+  /** Tree nodes that do not match the entries; `nodes` are the correct ones. */
+  | { readonly kind: 'tree'; readonly origin: string; readonly nodes: readonly NodeRun[] };
+
+/** The result of checking one segment, or the gap where a segment is missing. */
+export interface ScrubStep {
+  readonly findings: readonly Finding[];
+  /** Bytes that were read and hashed. */
+  readonly bytes: number;
+  /** The segment, if it is sound. */
+  readonly sound: FoundSegment | undefined;
+  /** The segment could be neither confirmed nor refuted, because something before it is damaged. */
+  readonly isInconclusive: boolean;
+}
+
+/** Leaves of a gap that are read from the tree one by one. For longer gaps, the upper nodes of the tree are used. */
+const maxLeavesRead = 4096;
+
+/**
+ * Checks one origin's log segment by segment. It computes the tree over the entries again; a segment is sound if this tree
+ * has the root that the origin signed. This also tells a damaged entry from a damaged tree: the one that leads to a signed
+ * root is correct.
+ */
+export class OriginScrub {
+  readonly origin: string;
+  readonly #data: KeyValueReader;
+  readonly #checks: LogChecks;
+  /**
+   * Trees over all entries before the next segment. After a gap there are several candidates; the next signed root shows
+   * which one is correct.
+   */
+  #candidates: readonly Frontier[];
+  /** Whether the only candidate is known to be correct. */
+  #isProven: boolean;
+  #next: number;
+  readonly #end: number | undefined;
+
+  /**
+   * Starts with the segment at `from`; entries before it are not verified. Ends at `end`, by default the size in the stored
+   * head, which is read at each step.
+   */
+  constructor(data: KeyValueReader, origin: string, checks: LogChecks, from = 0, end?: number) {
+    this.#data = data;
+    this.origin = origin;
+    this.#checks = checks;
+    this.#end = end;
+    this.#next = from;
+    this.#isProven = from === 0;
+    this.#candidates = this.#isProven ? [new Frontier(checks.hash)] : this.#treesBefore(from);
+  }
+
+  /** The first entry of the next check. */
+  get next(): number {
+    return this.#next;
+  }
+
+  /** Checks the next segment. Returns undefined at the end of the log. */
+  checkNext(): ScrubStep | undefined {
+    const size = this.#size();
+    if (this.#next >= size) return undefined;
+    const firstSeq = this.#next;
+    const bytes = this.#data.get('segments', seqKey(this.origin, firstSeq));
+    if (bytes !== undefined) return this.#check(firstSeq, bytes);
+    const known = readQuarantined(this.#data, this.origin, firstSeq);
+    const [following] = this.#data.range('segments', seqsFrom(this.origin, firstSeq));
+    const found = following === undefined ? size : seqOfKey(following[0]);
+    this.#bridge(found);
+    if (known !== undefined && known.repairedMs === undefined) return nothingNew;
+    return this.#finding(firstSeq, found, undefined, 'It is missing.');
+  }
+
+  #size(): number {
+    return this.#end ?? sizeOf(this.#data, this.origin);
+  }
+
+  #check(firstSeq: number, bytes: Uint8Array): ScrubStep {
+    let found: FoundSegment;
+    try {
+      found = readSegment(this.origin, firstSeq, bytes, this.#checks.hash);
+      if (!this.#checks.verifier.verify(found.segment.head))
+        return this.#reject(firstSeq, bytes, 'Its signature is not valid.');
+    } catch (error) {
+      if (error instanceof DataDamage) return this.#reject(firstSeq, bytes, error.message);
+      throw error;
+    }
+    const { head } = found.segment;
+    for (const candidate of this.#candidates) {
+      const { tree, nodes } = extended(candidate, found.leafHashes);
+      if (!equalBytes(tree.root(), head.root)) continue;
+      this.#candidates = [tree];
+      this.#isProven = true;
+      this.#next = head.size;
+      const findings = [...this.#compare(nodes), ...this.#strays(firstSeq, head.size)];
+      return { findings, bytes: bytes.length, sound: found, isInconclusive: false };
+    }
+    if (this.#isProven || this.#treeMatches(head)) {
+      return this.#reject(firstSeq, bytes, 'Its entries do not match the root in its signed head.');
+    }
+    this.#candidates = [
+      ...this.#candidates.slice(0, 1).map((candidate) => extended(candidate, found.leafHashes).tree),
+      ...this.#treesBefore(head.size),
+    ];
+    this.#next = head.size;
+    return { findings: [], bytes: bytes.length, sound: undefined, isInconclusive: true };
+  }
+
+  /**
+   * Records whose keys fall inside the sound segment from `firstSeq` to `end`. Their keys are damaged; the log lacks nothing
+   * there.
+   */
+  #strays(firstSeq: number, end: number): Finding[] {
+    const { origin } = this;
+    if (firstSeq + 1 === end) return [];
+    const inside = this.#data.range('segments', { from: seqKey(origin, firstSeq + 1), to: seqKey(origin, end) });
+    return Array.from(inside, ([key, bytes]) => {
+      const at = seqOfKey(key);
+      return { kind: 'segment', origin, firstSeq: at, endSeq: at, bytes, reason: 'Another segment covers it.' };
+    });
+  }
+
+  /** Whether the leaves in the stored tree, unlike those of the segment, lead to the root of its head. */
+  #treeMatches({ size, root }: SignedHead): boolean {
+    const stored = this.#leavesInTree(this.#next, size);
+    return (
+      stored !== undefined &&
+      this.#candidates.some((candidate) => equalBytes(extended(candidate, stored).tree.root(), root))
+    );
+  }
+
+  #reject(firstSeq: number, bytes: Uint8Array, reason: string): ScrubStep {
+    const [following] = this.#data.range('segments', seqsFrom(this.origin, firstSeq + 1));
+    const end = following === undefined ? this.#size() : seqOfKey(following[0]);
+    this.#bridge(end);
+    return this.#finding(firstSeq, end, bytes, reason);
+  }
+
+  #finding(firstSeq: number, endSeq: number, bytes: Uint8Array | undefined, reason: string): ScrubStep {
+    const finding = { kind: 'segment', origin: this.origin, firstSeq, endSeq, bytes, reason } as const;
+    return { findings: [finding], bytes: bytes?.length ?? 0, sound: undefined, isInconclusive: false };
+  }
+
+  /** Continues at `end`, with the leaves that the stored tree has for the entries in between. */
+  #bridge(end: number): void {
+    const stored = this.#leavesInTree(this.#next, end);
+    const bridged =
+      stored === undefined ? [] : this.#candidates.slice(0, 1).map((candidate) => extended(candidate, stored).tree);
+    this.#candidates = [...bridged, ...this.#treesBefore(end)];
+    this.#isProven = false;
+    this.#next = end;
+  }
+
+  #leavesInTree(from: number, end: number): Uint8Array | undefined {
+    if (end - from > maxLeavesRead) return undefined;
+    const tree = treeOf(this.#data, this.origin);
+    return unlessDamaged(() => {
+      const leaves = new Uint8Array((end - from) * hashLength);
+      for (let seq = from; seq < end; seq++) leaves.set(tree.node(0, seq), (seq - from) * hashLength);
+      return leaves;
+    });
+  }
+
+  #treesBefore(size: number): Frontier[] {
+    const tree = treeOf(this.#data, this.origin);
+    const hashes = unlessDamaged(() => peaks(size).map(({ level, index }) => tree.node(level, index)));
+    return hashes === undefined ? [] : [Frontier.fromPeaks(this.#checks.hash, size, hashes)];
+  }
+
+  /** Finds the nodes that are missing or different in the stored tree. */
+  #compare(nodes: readonly NodeRun[]): Finding[] {
+    const tree = treeOf(this.#data, this.origin);
+    const wrong = nodes.flatMap((run) => differing(tree, run));
+    return wrong.length === 0 ? [] : [{ kind: 'tree', origin: this.origin, nodes: wrong }];
+  }
+}
+
+const nothingNew: ScrubStep = { findings: [], bytes: 0, sound: undefined, isInconclusive: false };
+
+function extended(candidate: Frontier, leafHashes: Uint8Array): { tree: Frontier; nodes: NodeRun[] } {
+  const tree = candidate.clone();
+  const nodes: NodeRun[] = [];
+  tree.append(leafHashes, (level, first, hashes) => nodes.push({ level, first, hashes }));
+  return { tree, nodes };
+}
+
+function differing(tree: NodeReader, { level, first, hashes }: NodeRun): NodeRun[] {
+  const wrong: NodeRun[] = [];
+  for (let i = 0; i < hashes.length / hashLength; i++) {
+    const expected = hashAt(hashes, i);
+    const stored = unlessDamaged(() => tree.node(level, first + i));
+    if (stored === undefined || !equalBytes(stored, expected))
+      wrong.push({ level, first: first + i, hashes: expected });
+  }
+  return wrong;
+}

@@ -1,0 +1,38 @@
+import type { HeadVerifier } from '@grapevine/shared/log/head.ts';
+import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
+import type { LocalEntry } from '../../replication/wire/archived-record.ts';
+import { checkSegmentContent, leafOf, type Segment } from '../../replication/wire/segment.ts';
+import { damaged } from '../../storage/store/damage.ts';
+import { decodeStoredSegment } from '../../storage/store/stored-log.ts';
+
+/** The hash function and the signature check for logs. */
+export interface LogChecks {
+  readonly hash: TreeHash;
+  readonly verifier: HeadVerifier;
+}
+
+/** A decoded segment that has the expected origin and position. */
+export interface FoundSegment {
+  readonly segment: Segment;
+  /** Undefined where retention has erased the record. */
+  readonly entries: readonly (LocalEntry | undefined)[];
+  /** The leaf hashes of its records, 32 bytes each, concatenated. */
+  readonly leafHashes: Uint8Array;
+}
+
+/**
+ * Decodes the segment of `origin` that starts with entry `firstSeq` and hashes its records. Throws `DataDamage` if it does
+ * not decode, or if its entries have another origin or position. Does not check its root and signature.
+ */
+export function readSegment(origin: string, firstSeq: number, bytes: Uint8Array, hash: TreeHash): FoundSegment {
+  const segment = decodeStoredSegment(origin, firstSeq, bytes);
+  const entries = checkSegmentContent(segment);
+  if (entries === undefined) {
+    throw damaged(`Segment ${origin}/${firstSeq}: its entries have the wrong origin or position.`, {
+      origin,
+      seq: firstSeq,
+    });
+  }
+  const leaves = segment.records.map((record) => leafOf(hash, record));
+  return { segment, entries, leafHashes: new Uint8Array(Buffer.concat(leaves)) };
+}

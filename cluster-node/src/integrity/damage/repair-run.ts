@@ -1,0 +1,165 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { Fork } from '@grapevine/shared/contracts/node-api.ts';
+import { maxRangesListed, type OriginRepair, type RepairRequest } from '@grapevine/shared/contracts/repair.ts';
+import { readHeads } from '../../storage/store/head-record.ts';
+import type { LogStore } from '../../storage/store/log-store.ts';
+import { type Finding, OriginScrub } from './origin-scrub.ts';
+import type { LogChecks } from './read-segment.ts';
+import type { RepairTask } from './repair-task.ts';
+import { nodesIn, type Repairer } from './repairer.ts';
+
+export interface RepairParts {
+  readonly store: Pick<LogStore, 'flushed'>;
+  readonly checks: LogChecks;
+  readonly repairer: Repairer;
+  /** Every fork that this node remembers. */
+  readonly forks: () => readonly Fork[];
+}
+
+/** Limit for passes over one log. Damage can hide further damage until it is repaired; the scrub finds the rest later. */
+const maxPasses = 3;
+
+/** The progress of a repair in one log. */
+interface Progress {
+  readonly origin: string;
+  readonly size: number;
+  readonly fork: Fork | undefined;
+  /** Number of entries from the start of the log that are known to be sound or damaged. */
+  checked: number;
+  treeNodes: number;
+  /** First entries of the stretches that are or were damaged. */
+  readonly damaged: Set<number>;
+  /** Stretches that are still damaged, by first entry. */
+  readonly left: Map<number, OriginRepair['left'][number]>;
+}
+
+/**
+ * One repair. It first retries what is already in quarantine, which is quick. Then it checks the logs, one segment per turn
+ * of the event loop, and repairs the damage that it finds. It does not touch forked logs: a segment of the other branch is
+ * neither damage nor a valid copy.
+ */
+export class RepairRun implements RepairTask {
+  complete = false;
+  readonly #parts: RepairParts;
+  readonly #request: RepairRequest;
+  readonly #stop: AbortSignal;
+  readonly #logs: readonly Progress[];
+
+  constructor(parts: RepairParts, request: RepairRequest, stop: AbortSignal) {
+    this.#parts = parts;
+    this.#request = request;
+    this.#stop = stop;
+    const forks = parts.forks().filter(({ endedMs }) => endedMs === null);
+    const heads = [...readHeads(parts.store.flushed)].map(({ head }) => head);
+    const chosen = heads.filter(({ origin }) => request.origin === undefined || request.origin === origin);
+    this.#logs = chosen.map(({ origin, size }) => {
+      const fork = forks.find((one) => one.origin === origin);
+      return { origin, size, fork, checked: 0, treeNodes: 0, damaged: new Set(), left: new Map() };
+    });
+  }
+
+  async run(): Promise<void> {
+    const logs = this.#logs.filter(({ fork }) => fork === undefined);
+    for (const log of logs) await this.#repairQuarantined(log);
+    for (const log of logs) await this.#repair(log);
+    this.#parts.repairer.count();
+    this.complete = !this.#stop.aborted;
+  }
+
+  /** The result for each log so far: forked logs first, then those with damage left. */
+  report(): OriginRepair[] {
+    const order = ['forked', 'damaged', 'mended', 'unfinished', 'sound'];
+    const origins = this.#logs.map((log) => this.#reportOf(log));
+    return origins.sort((a, b) => order.indexOf(a.state) - order.indexOf(b.state));
+  }
+
+  async #repair(log: Progress): Promise<void> {
+    for (let pass = 1; pass <= maxPasses && !this.#stop.aborted; pass++) {
+      const { found, isConclusive } = await this.#scrub(log);
+      if (!found) return;
+      await this.#repairQuarantined(log);
+      if (isConclusive) return;
+    }
+  }
+
+  /** Returns whether it found new damage, and whether no further damage can be hidden behind it. */
+  async #scrub(log: Progress): Promise<{ readonly found: boolean; readonly isConclusive: boolean }> {
+    const { store, checks } = this.#parts;
+    let found = false;
+    let isConclusive = true;
+    const scrub = new OriginScrub(store.flushed, log.origin, checks, 0, log.size);
+    for (let step = scrub.checkNext(); step !== undefined && !this.#stop.aborted; step = scrub.checkNext()) {
+      for (const finding of step.findings) {
+        await this.#note(log, finding);
+        found = true;
+      }
+      if (step.isInconclusive) isConclusive = false;
+      if (isConclusive) log.checked = Math.max(log.checked, scrub.next);
+      await nextTurn();
+    }
+    return { found, isConclusive };
+  }
+
+  async #note(log: Progress, finding: Finding): Promise<void> {
+    const { dryRun } = this.#request;
+    if (!dryRun && !(await this.#parts.repairer.apply(finding))) return;
+    if (finding.kind === 'tree') {
+      log.treeNodes += nodesIn(finding);
+      return;
+    }
+    const { firstSeq, endSeq, reason: damage } = finding;
+    log.damaged.add(firstSeq);
+    // Records beside the log are only removed.
+    if (endSeq === firstSeq) return;
+    log.left.set(firstSeq, { firstSeq, endSeq, damage, why: dryRun ? this.#plan() : 'Not tried yet.' });
+  }
+
+  /** Tries each stretch of the log once. If a stretch was repaired in part, the rest counts as another stretch. */
+  async #repairQuarantined(log: Progress): Promise<void> {
+    const tried = new Set<number>();
+    const untried = () =>
+      this.#parts.repairer.open().filter(({ origin, firstSeq }) => origin === log.origin && !tried.has(firstSeq));
+    for (let open = untried(); open.length > 0 && !this.#stop.aborted; open = untried()) {
+      for (const stretch of open) {
+        if (this.#stop.aborted) break;
+        tried.add(stretch.firstSeq);
+        log.damaged.add(stretch.firstSeq);
+        const { firstSeq, endSeq, reason: damage } = stretch;
+        const why = this.#request.dryRun
+          ? this.#plan()
+          : await this.#parts.repairer.repair(stretch, this.#request.from);
+        if (why === undefined) log.left.delete(firstSeq);
+        else log.left.set(firstSeq, { firstSeq, endSeq, damage, why });
+      }
+    }
+  }
+
+  #plan(): string {
+    return `It would be fetched from ${this.#request.from ?? 'a peer that has it'}.`;
+  }
+
+  #reportOf(log: Progress): OriginRepair {
+    const { origin, size, checked, damaged, treeNodes, left, fork } = log;
+    const named = [...left.values()].slice(0, maxRangesListed);
+    return {
+      origin,
+      state: this.#stateOf(log),
+      size,
+      checked,
+      damaged: damaged.size,
+      mended: this.#request.dryRun ? 0 : damaged.size - left.size,
+      treeNodes,
+      left: named,
+      fork: fork === undefined ? null : { seq: fork.seq, own: fork.own.id, other: fork.other.id, peer: fork.peer },
+      setAside: null,
+    };
+  }
+
+  #stateOf({ size, checked, damaged, treeNodes, left, fork }: Progress): OriginRepair['state'] {
+    if (fork !== undefined) return 'forked';
+    const found = damaged.size + treeNodes;
+    if (left.size > 0 || (this.#request.dryRun && found > 0)) return 'damaged';
+    if (checked < size) return 'unfinished';
+    return found > 0 ? 'mended' : 'sound';
+  }
+}

@@ -1,0 +1,203 @@
+import { equalBytes } from '@grapevine/shared/log/bytes.ts';
+import { DecodeError } from '@grapevine/shared/log/decode-error.ts';
+import { hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Logger } from 'pino';
+import { decodeSegment } from '../../replication/wire/segment.ts';
+import { DataDamage } from '../../storage/store/damage.ts';
+import { readHead } from '../../storage/store/head-record.ts';
+import { seqKey } from '../../storage/store/keys.ts';
+import type { LogStore, Maintenance } from '../../storage/store/log-store.ts';
+import { listQuarantined, type Quarantined, type Stretch } from '../../storage/store/quarantine.ts';
+import { checkSegmentViews, repairSegmentViews, type ViewFinding } from '../../storage/views/segment-views.ts';
+import { applyFinding } from './apply-finding.ts';
+import type { Finding } from './origin-scrub.ts';
+import type { FoundSegment, LogChecks } from './read-segment.ts';
+import { repairSegment } from './repair-segment.ts';
+
+/**
+ * Fetches copies of the segment of `origin` that contains entry `seq`, from one node after another, until the caller stops
+ * iterating. With `from`, only the member of this name is asked.
+ */
+export type CopySource = (origin: string, seq: number, from?: string) => AsyncIterable<Copy | NoCopy>;
+
+/** A peer's copy of the segment, not verified yet. */
+export interface Copy {
+  readonly peer: string;
+  readonly bytes: Uint8Array;
+}
+
+/** The reason why a peer returned no copy: a sentence that names the peer. */
+export interface NoCopy {
+  readonly peer: string;
+  readonly refusal: string;
+}
+
+export interface RepairerParts {
+  readonly store: LogStore;
+  readonly checks: LogChecks;
+  readonly source: CopySource;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/** Counters of damage and repairs. All but `quarantined` count since the start. */
+export interface DamageCounts {
+  /** Segments that are in quarantine now. */
+  quarantined: number;
+  /** Segments put into quarantine. */
+  found: number;
+  /** Segments that were repaired. */
+  repaired: number;
+  /** Copies from peers that did not match the log. */
+  refused: number;
+  /** Tree nodes that were corrected. */
+  treeNodes: number;
+  /** Records of topics and indexes that were corrected. */
+  viewRecords: number;
+  scrubbedBytes: number;
+  passes: number;
+}
+
+/** Reasons listed for one stretch that could not be repaired: one for each peer that is asked. */
+const maxRefusals = 8;
+
+/**
+ * Quarantines damaged segments and replaces them with copies from peers. All code that finds damage shares one instance and
+ * may use it concurrently: each step is one transaction, which does nothing if the data has changed meanwhile.
+ */
+export class Repairer {
+  readonly counts: DamageCounts = {
+    quarantined: 0,
+    found: 0,
+    repaired: 0,
+    refused: 0,
+    treeNodes: 0,
+    viewRecords: 0,
+    scrubbedBytes: 0,
+    passes: 0,
+  };
+  readonly #parts: RepairerParts;
+
+  constructor(parts: RepairerParts) {
+    this.#parts = parts;
+  }
+
+  /** Quarantined stretches that are not repaired yet, by origin and position. */
+  open(): Quarantined[] {
+    return [...listQuarantined(this.#parts.store.flushed)].filter(({ repairedMs }) => repairedMs === undefined);
+  }
+
+  /** Applies a scrub's finding. Returns false if the data has changed since. */
+  async apply(finding: Finding): Promise<boolean> {
+    const { store, clock, logger } = this.#parts;
+    const applied = await store.maintain((batch) => applyFinding(batch, finding, clock.wallMs()));
+    if (!applied) return false;
+    if (finding.kind === 'tree') {
+      const nodes = nodesIn(finding);
+      this.counts.treeNodes += nodes;
+      logger.error({ origin: finding.origin, nodes }, 'corrected damaged tree nodes');
+      return true;
+    }
+    const { origin, firstSeq, endSeq, reason } = finding;
+    this.counts.found += 1;
+    this.count();
+    logger.error({ origin, firstSeq, endSeq, reason }, 'put a damaged segment into quarantine');
+    return true;
+  }
+
+  /**
+   * Corrects the views of a sound segment, unless the segment has changed since it was checked. Looks its entries up in the
+   * indexes only if `looksUp` is set. Returns whether an index had lost any of them. An index that cannot be read is left as
+   * it is.
+   */
+  async repairViews(found: FoundSegment, looksUp: boolean): Promise<boolean> {
+    const { origin, firstSeq, bytes } = found.segment;
+    const check: Maintenance<readonly ViewFinding[]> = (batch, indexes) => {
+      const stored = batch.get('segments', seqKey(origin, firstSeq));
+      const ordinal = readHead(batch, origin)?.ordinal;
+      if (stored === undefined || ordinal === undefined || !equalBytes(stored, bytes)) return [];
+      const { findings } = checkSegmentViews(batch, looksUp ? indexes : undefined, found, ordinal);
+      if (findings.length > 0) repairSegmentViews(batch, indexes, origin, findings);
+      return findings;
+    };
+    let repaired: readonly ViewFinding[];
+    try {
+      repaired = await this.#parts.store.maintain(check);
+    } catch (error) {
+      if (!(error instanceof DataDamage) || !looksUp) throw error;
+      this.#parts.logger.error({ origin, firstSeq, reason: error.message }, 'an index cannot be read');
+      return this.repairViews(found, false);
+    }
+    if (repaired.length > 0) this.countRepairedViews(repaired.length, { origin, firstSeq });
+    return repaired.some(({ kind }) => kind === 'index');
+  }
+
+  /** Counts and logs view records that were corrected. */
+  countRepairedViews(records: number, where: object): void {
+    this.counts.viewRecords += records;
+    this.#parts.logger.error({ ...where, records }, 'corrected damaged view records');
+  }
+
+  /**
+   * Tries one copy after another. Copies with erased entries come last, because another peer may have the bodies. Returns
+   * undefined once the stretch is no longer damaged, otherwise the reasons why no copy could be used.
+   */
+  async repair({ origin, firstSeq }: Stretch, from?: string): Promise<string | undefined> {
+    const { source, logger } = this.#parts;
+    const reasons: string[] = [];
+    const tryCopy = async (copy: Copy): Promise<boolean> => {
+      const refusal = await this.#storeCopy(origin, firstSeq, copy);
+      if (refusal !== undefined) reasons.push(`Node ${copy.peer} sent an invalid segment: ${refusal}`);
+      return refusal === undefined;
+    };
+    let partial: Copy | undefined;
+    for await (const copy of source(origin, firstSeq, from)) {
+      if ('refusal' in copy) {
+        reasons.push(copy.refusal);
+        logger.warn({ peer: copy.peer, reason: copy.refusal }, 'a peer did not return a segment');
+      } else if (!isWhole(copy.bytes)) partial ??= copy;
+      else if (await tryCopy(copy)) return undefined;
+    }
+    if (partial !== undefined && (await tryCopy(partial))) return undefined;
+    return reasons.length === 0 ? 'No other node is available.' : reasons.slice(0, maxRefusals).join(' ');
+  }
+
+  /** Updates the number of quarantined segments. */
+  count(): void {
+    this.counts.quarantined = this.open().length;
+  }
+
+  /** Returns why the copy cannot be used, or undefined if it was stored or nothing is damaged any more. */
+  async #storeCopy(origin: string, firstSeq: number, { peer, bytes }: Copy): Promise<string | undefined> {
+    const { store, checks, clock, logger } = this.#parts;
+    try {
+      const repaired = await store.maintain((batch, indexes) =>
+        repairSegment(batch, indexes, checks, { origin, firstSeq }, bytes, clock.wallMs()),
+      );
+      if (!repaired) return undefined;
+      this.counts.repaired += 1;
+      logger.warn({ origin, firstSeq, peer }, 'repaired a damaged segment');
+      return undefined;
+    } catch (error) {
+      if (!(error instanceof DataDamage)) throw error;
+      this.counts.refused += 1;
+      logger.warn({ peer, reason: error.message }, 'rejected a copy of a damaged segment');
+      return error.message;
+    }
+  }
+}
+
+/** The number of tree nodes in a finding. */
+export function nodesIn({ nodes }: Extract<Finding, { kind: 'tree' }>): number {
+  return nodes.reduce((sum, { hashes }) => sum + hashes.length / hashLength, 0);
+}
+
+function isWhole(bytes: Uint8Array): boolean {
+  try {
+    return decodeSegment(bytes).records.every(({ kind }) => kind === 'entry');
+  } catch (error) {
+    if (error instanceof DecodeError) return true;
+    throw error;
+  }
+}

@@ -1,0 +1,44 @@
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import { createLogger } from '@grapevine/shared/telemetry/logging.ts';
+import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';
+import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
+import type { LogStore } from '../../storage/store/log-store.ts';
+import { type CopySource, Repairer } from './repairer.ts';
+import { Repairs, type RepairsParts } from './repairs.ts';
+import { Scrubber, type ScrubberParts } from './scrubber.ts';
+
+/** A cluster without other nodes. */
+const noPeers: CopySource = async function* () {};
+
+/** A scrubber at full speed, unless `parts` says otherwise. Call `start` to run it. */
+export function createScrubber(store: LogStore, source = noPeers, parts: Partial<ScrubberParts> = {}): Scrubber {
+  return new Scrubber({
+    ...scrubbing(store, source),
+    options: { bytesPerSecond: 1024 ** 3, pauseMs: 1 },
+    commits: () => 0,
+    ...parts,
+  });
+}
+
+/** Repairs of a node without forks, unless `parts` says otherwise. */
+export function createRepairs(store: LogStore, source = noPeers, parts: Partial<RepairsParts> = {}): Repairs {
+  return new Repairs({ ...scrubbing(store, source), node: 'node-1', forks: () => [], adopt: notAdopted, ...parts });
+}
+
+function notAdopted(): never {
+  throw new Error('There are no forks.');
+}
+
+function scrubbing(store: LogStore, source: CopySource) {
+  const checks = { hash: nodeTreeHash, verifier: nodeHeadVerifier };
+  const logger = createLogger({ name: 'test', level: 'silent' });
+  const repairer = new Repairer({ store, checks, source, clock: systemClock, logger });
+  return { store, checks, repairer, clock: systemClock, logger };
+}
+
+/** Serves the stored segments of one peer. */
+export function segmentsOf(peer: LogStore): CopySource {
+  return async function* (origin, seq) {
+    for (const bytes of peer.segmentsFrom(origin, seq, 1)) yield { peer: 'peer', bytes };
+  };
+}

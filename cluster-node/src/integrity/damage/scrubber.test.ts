@@ -1,0 +1,322 @@
+import assert from 'node:assert/strict';
+import { afterEach, beforeEach, describe, it } from 'node:test';
+import { rootAt } from '@grapevine/shared/merkle/tree-reader.ts';
+import { SeededRandom } from '@grapevine/shared/ports/random.ts';
+import { OriginLog, startHlc, type TestMessage } from '@grapevine/test/fixtures/origin-log.ts';
+import { until } from '@grapevine/test/fixtures/until.ts';
+import { checkData } from '../../fsck.ts';
+import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';
+import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
+import { readAgeCursor, writeAgeCursor } from '../../storage/retention/progress.ts';
+import { DataDamage } from '../../storage/store/damage.ts';
+import type { KeyValue, Table } from '../../storage/store/key-value.ts';
+import { everything, seqKey } from '../../storage/store/keys.ts';
+import type { CheckedSegment } from '../../storage/store/log-store.ts';
+import { listQuarantined } from '../../storage/store/quarantine.ts';
+import { eraseEntries } from '../../storage/views/erasure.ts';
+import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
+import { Problems } from '../fsck/problems.ts';
+import { createScrubber, segmentsOf } from './scrubber.fixture.ts';
+import type { Scrubber } from './scrubber.ts';
+
+const alice = new OriginLog('alice');
+const bob = new OriginLog('bob', startHlc + 10_000n);
+const segments: readonly CheckedSegment[] = [
+  alice.segment(messages(70)),
+  alice.segment([{ body: 'the precious one', idempotencyKey: 'k' }, { erased: true }, {}]),
+  ...Array.from({ length: 6 }, (_, i) => alice.segment(messages(1 + 13 * i))),
+  bob.segment(messages(5)),
+  bob.segment([{ idempotencyKey: 'k' }]),
+];
+const precious = { origin: alice.id, seq: 70 };
+
+function messages(count: number): TestMessage[] {
+  return Array.from({ length: count }, () => ({}));
+}
+
+async function storeWith(all: readonly CheckedSegment[]): Promise<MemoryLogStore> {
+  const store = await MemoryLogStore.open(nodeTreeHash);
+  for (const segment of all) await store.log.commit([segment]);
+  return store;
+}
+
+/** One flipped bit of a stored value. */
+function flipped(value: Uint8Array, bit: number): Uint8Array {
+  return value.with(bit >>> 3, (value[bit >>> 3] ?? 0) ^ (1 << (bit & 7)));
+}
+
+function fsck(store: MemoryLogStore): string[] {
+  const problems = new Problems();
+  checkData(store.disk, { hash: nodeTreeHash, verifier: nodeHeadVerifier }, problems);
+  return problems.list();
+}
+
+function contents(store: MemoryLogStore, table: Table): [string, string][] {
+  return [...store.disk.range(table, everything)].map(([key, value]) => [key.toHex(), value.toHex()]);
+}
+
+function pick(store: MemoryLogStore, table: Table, random: SeededRandom): KeyValue {
+  const pairs = [...store.disk.range(table, everything)];
+  const pair = pairs[random.below(pairs.length)];
+  assert.ok(pair !== undefined);
+  return pair;
+}
+
+describe('the scrub', () => {
+  let store: MemoryLogStore;
+  let peer: MemoryLogStore;
+  let scrubber: Scrubber | undefined;
+
+  beforeEach(async () => {
+    store = await storeWith(segments);
+    peer = await storeWith(segments);
+  });
+  afterEach(async () => {
+    await scrubber?.stop();
+    scrubber = undefined;
+  });
+
+  async function twoPasses(): Promise<void> {
+    const { counts } = scrubber ?? assert.fail('it has not been started');
+    const before = counts.passes;
+    await until(() => counts.passes >= before + 2);
+  }
+
+  it('reads a quarter as much per second while the node commits', async (t) => {
+    const pausesWith = async (commits: () => number): Promise<number> => {
+      let pausedMs = 0;
+      const timers = t.mock.method(globalThis, 'setTimeout', (run: () => void, ms = 0) => {
+        // Further passes may follow before the test notices.
+        if ((scrubber?.counts.passes ?? 0) < 2) pausedMs += ms;
+        return setImmediate(run);
+      });
+      scrubber = createScrubber(store.log, undefined, { options: { bytesPerSecond: 1024 ** 2, pauseMs: 1 }, commits });
+      scrubber.start();
+      await twoPasses();
+      await scrubber.stop();
+      timers.mock.restore();
+      return pausedMs;
+    };
+    let commits = 0;
+    const idle = await pausesWith(() => 0);
+    const busy = await pausesWith(() => ++commits);
+    assert.ok(busy > 3 * idle, `found pauses of ${idle} ms and ${busy} ms`);
+  });
+
+  it('finds no damage in sound data with erased entries', async () => {
+    scrubber = createScrubber(store.log);
+    scrubber.start();
+    await twoPasses();
+    const { quarantined, found, treeNodes } = scrubber.counts;
+    assert.deepEqual({ quarantined, found, treeNodes }, { quarantined: 0, found: 0, treeNodes: 0 });
+    assert.deepEqual(contents(store, 'tiles'), contents(peer, 'tiles'));
+  });
+
+  it('quarantines a segment with any flipped bit and restores it from a peer', async () => {
+    const random = new SeededRandom(3);
+    const sound = contents(store, 'segments');
+    scrubber = createScrubber(store.log, segmentsOf(peer.log));
+    scrubber.start();
+    for (let round = 1; round <= 40; round++) {
+      const [key, value] = pick(store, 'segments', random);
+      const bit = random.below(value.length * 8);
+      await store.disk.write([{ table: 'segments', key, value: flipped(value, bit) }]);
+      await until(() => scrubber?.counts.repaired === round);
+      assert.deepEqual(contents(store, 'segments'), sound, `bit ${bit} of ${key.toHex()}`);
+    }
+    await until(() => scrubber?.counts.quarantined === 0);
+    assert.deepEqual(fsck(store), []);
+  });
+
+  it('corrects tree nodes after any flipped bit or lost tile', async () => {
+    const random = new SeededRandom(4);
+    const sound = contents(store, 'tiles');
+    scrubber = createScrubber(store.log);
+    scrubber.start();
+    for (let round = 0; round < 40; round++) {
+      const [key, value] = pick(store, 'tiles', random);
+      const damagedTile = round % 4 === 3 ? undefined : flipped(value, random.below(value.length * 8));
+      await store.disk.write([{ table: 'tiles', key, value: damagedTile }]);
+      await twoPasses();
+      assert.deepEqual(contents(store, 'tiles'), sound, key.toHex());
+    }
+    assert.equal(scrubber.counts.found, 0, 'no segment was quarantined');
+  });
+
+  it('tells a damaged segment from a damaged tree when both exist', async () => {
+    const random = new SeededRandom(5);
+    const sound = [contents(store, 'tiles'), contents(store, 'segments')];
+    scrubber = createScrubber(store.log, segmentsOf(peer.log));
+    scrubber.start();
+    for (let round = 0; round < 20; round++) {
+      for (const table of ['tiles', 'segments'] as const) {
+        const [key, value] = pick(store, table, random);
+        await store.disk.write([{ table, key, value: flipped(value, random.below(value.length * 8)) }]);
+      }
+      await twoPasses();
+      await until(() => scrubber?.counts.quarantined === 0);
+      await twoPasses();
+      assert.deepEqual([contents(store, 'tiles'), contents(store, 'segments')], sound, `round ${round}`);
+    }
+    assert.ok(scrubber.counts.found <= 20, 'no sound segment was quarantined');
+  });
+
+  it('repairs a stretch of several lost segments', async () => {
+    const sound = contents(store, 'segments');
+    for (const seq of [70, 73, 74]) {
+      await store.disk.write([{ table: 'segments', key: seqKey(alice.id, seq), value: undefined }]);
+    }
+    scrubber = createScrubber(store.log, segmentsOf(peer.log));
+    scrubber.start();
+    await until(() => scrubber?.counts.repaired === 3);
+    assert.deepEqual(contents(store, 'segments'), sound);
+    assert.deepEqual(fsck(store), []);
+  });
+
+  it('keeps a segment that no peer has in quarantine and does not serve it, also after a restart', async () => {
+    const key = seqKey(alice.id, 70);
+    const value = store.disk.get('segments', key) ?? assert.fail();
+    const wrong = flipped(value, value.length * 8 - 3);
+    await store.disk.write([{ table: 'segments', key, value: wrong }]);
+    scrubber = createScrubber(store.log);
+    scrubber.start();
+    await until(() => scrubber?.counts.quarantined === 1);
+    await scrubber.stop();
+    for (const { log } of [store, await store.crash()]) {
+      const { views } = log;
+      assert.throws(() => views.entry(precious.origin, precious.seq), DataDamage);
+      assert.throws(() => views.page({ topic: 'news', limit: 100, direction: 'forward' }), DataDamage);
+      assert.throws(() => views.since(new Map([[alice.id, 70]]), new Set(), 10), DataDamage);
+      assert.throws(() => views.byIdempotencyKey('ann', 'k'), DataDamage);
+      assert.deepEqual(log.segmentsFrom(alice.id, 70, 1e9), []);
+      assert.equal(log.segmentsFrom(alice.id, 0, 1e9).length, 1, 'segments before it are served');
+      assert.equal(log.segmentsFrom(alice.id, 73, 1e9).length, 6, 'segments after it are served');
+      const [record] = listQuarantined(log.flushed);
+      assert.deepEqual([record?.firstSeq, record?.endSeq, record?.bytes.toHex()], [70, 73, wrong.toHex()]);
+    }
+  });
+
+  it('rejects every copy that does not match the log', async () => {
+    const key = seqKey(alice.id, 70);
+    const value = store.disk.get('segments', key) ?? assert.fail();
+    const other = new OriginLog('alice');
+    other.segment(messages(70));
+    const branch = other.segment([{ body: 'another story' }, {}, {}]).segment.bytes;
+    const forgeries = [branch, flipped(value, 1000), segments[0]?.segment.bytes ?? branch, Uint8Array.of(1)];
+    let offered = 0;
+    await store.disk.write([{ table: 'segments', key, value: undefined }]);
+    scrubber = createScrubber(store.log, async function* () {
+      for (const bytes of forgeries) yield { peer: 'liar', bytes };
+      offered += 1;
+    });
+    scrubber.start();
+    await until(() => offered >= 2);
+    assert.equal(scrubber.counts.quarantined, 1);
+    assert.ok(scrubber.counts.refused >= forgeries.length);
+    assert.equal(store.disk.get('segments', key), undefined);
+  });
+
+  it('prefers a copy without erased entries', async () => {
+    const [key, whole] = [seqKey(alice.id, 0), segments[0]?.segment.bytes ?? assert.fail()];
+    const other = new OriginLog('alice');
+    const partial = other.segment(messages(70).map((message, i) => (i === 3 ? { erased: true } : message))).segment
+      .bytes;
+    await store.disk.write([{ table: 'segments', key, value: undefined }]);
+    scrubber = createScrubber(store.log, async function* () {
+      for (const bytes of [partial, whole]) yield { peer: 'peer', bytes };
+    });
+    scrubber.start();
+    await until(() => scrubber?.counts.repaired === 1);
+    assert.deepEqual(store.disk.get('segments', key), whole);
+  });
+
+  it('immediately checks data that a reader found damaged', async () => {
+    scrubber = createScrubber(store.log, segmentsOf(peer.log));
+    const key = seqKey(alice.id, 70);
+    const value = store.disk.get('segments', key) ?? assert.fail();
+    await store.disk.write([{ table: 'segments', key, value: flipped(value, value.length * 8 - 3) }]);
+    try {
+      store.log.views.entry(alice.id, 72);
+      assert.fail('damaged data was returned');
+    } catch (error) {
+      assert.ok(error instanceof DataDamage);
+      scrubber.suspect(error);
+    }
+    scrubber.start();
+    await until(() => scrubber?.counts.repaired === 1);
+    assert.equal(scrubber.counts.passes, 0);
+    assert.equal(store.log.views.entry(alice.id, 72)?.entry.seq, 72);
+  });
+
+  it('assigns an idempotency key to the right message when its first message is repaired', async () => {
+    const own = new OriginLog('carol', startHlc + 20_000n);
+    const late = own.segment([{ idempotencyKey: 'k' }, { idempotencyKey: 'new' }]);
+    await store.disk.write([{ table: 'segments', key: seqKey(alice.id, 70), value: undefined }]);
+    await peer.log.commit([late]);
+    await store.log.commit([late]);
+    scrubber = createScrubber(store.log, segmentsOf(peer.log));
+    scrubber.start();
+    await until(() => scrubber?.counts.repaired === 1);
+    assert.deepEqual(store.log.views.topic('news'), peer.log.views.topic('news'));
+    assert.equal(store.log.views.byIdempotencyKey('ann', 'k')?.entry.origin, alice.id);
+    assert.deepEqual(fsck(store), []);
+  });
+});
+
+describe('a repair from a peer that has already erased some bodies', () => {
+  it('stores the erased form and updates the views', async () => {
+    const [store, peer] = [await storeWith(segments), await storeWith(segments)];
+    const [topics, lost] = [['news', 'more'], new OriginLog('erin', startHlc - 5_000n)];
+    const first = lost.segment([...topics.map((topic) => ({ topic })), { topic: 'news', idempotencyKey: 'k' }]);
+    for (const { log } of [store, peer]) await log.commit([first]);
+    await peer.log.maintain((batch, indexes) => {
+      eraseEntries(batch, indexes, nodeTreeHash, first.segment, [1, 2]);
+    });
+    await store.disk.write([{ table: 'segments', key: seqKey(lost.id, 0), value: undefined }]);
+    const scrubber = createScrubber(store.log, segmentsOf(peer.log));
+    scrubber.start();
+    await until(() => scrubber.counts.repaired === 1);
+    await scrubber.stop();
+    for (const table of ['topics', 'postings', 'hidden', 'segments'] as const) {
+      assert.deepEqual(contents(store, table), contents(peer, table), table);
+    }
+    assert.deepEqual(fsck(store), []);
+  });
+});
+
+describe('a repair from a peer that has not erased the bodies yet', () => {
+  it('restores the bodies and shows them in the views', async () => {
+    const [store, peer] = [await storeWith(segments), await storeWith(segments)];
+    const returned = new OriginLog('erin', startHlc - 5_000n);
+    const first = returned.segment([{ topic: 'news' }, { topic: 'more' }, { topic: 'news', idempotencyKey: 'k' }]);
+    for (const { log } of [store, peer]) await log.commit([first]);
+    await store.log.maintain((batch, indexes) => {
+      eraseEntries(batch, indexes, nodeTreeHash, first.segment, [1, 2]);
+      writeAgeCursor(batch, 60, returned.id, 3);
+    });
+    await store.disk.write([{ table: 'segments', key: seqKey(returned.id, 0), value: undefined }]);
+    const scrubber = createScrubber(store.log, segmentsOf(peer.log));
+    scrubber.start();
+    await until(() => scrubber.counts.repaired === 1);
+    await scrubber.stop();
+    for (const table of ['topics', 'postings', 'hidden', 'segments'] as const) {
+      assert.deepEqual(contents(store, table), contents(peer, table), table);
+    }
+    assert.equal(readAgeCursor(store.disk, 60, returned.id), 0, 'retention checks them again');
+    assert.deepEqual(fsck(store), []);
+  });
+});
+
+describe('a log with a quarantined stretch', () => {
+  it('keeps the tree that its head names, and accepts new segments', async () => {
+    const writer = new OriginLog('dave');
+    const first = writer.segment(messages(3));
+    const store = await storeWith([first]);
+    await store.disk.write([{ table: 'segments', key: seqKey(writer.id, 0), value: undefined }]);
+    const next = writer.segment(messages(4));
+    await store.log.commit([next]);
+    const root = rootAt(store.log.tree(writer.id), nodeTreeHash, 7);
+    assert.deepEqual(root.toHex(), writer.root().toHex());
+    assert.equal(store.log.views.entry(writer.id, 4)?.entry.seq, 4);
+  });
+});

@@ -1,0 +1,270 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
+import type { Logger } from 'pino';
+import type { DamagedPlace, DataDamage } from '../../storage/store/damage.ts';
+import { readHeads } from '../../storage/store/head-record.ts';
+import { seqOfKey, seqsDownFrom } from '../../storage/store/keys.ts';
+import type { LogStore } from '../../storage/store/log-store.ts';
+import { isQuarantined } from '../../storage/store/quarantine.ts';
+import { scrubIndexes } from './index-scrub.ts';
+import { type Finding, OriginScrub } from './origin-scrub.ts';
+import type { LogChecks } from './read-segment.ts';
+import type { DamageCounts, Repairer } from './repairer.ts';
+import { scrubStates } from './state-scrub.ts';
+import { scrubTopics } from './topic-scrub.ts';
+
+export interface ScrubOptions {
+  /** Bytes of segments read and hashed per second. */
+  readonly bytesPerSecond: number;
+  /** Milliseconds between the end of one pass over all logs and the beginning of the next. */
+  readonly pauseMs: number;
+}
+
+export interface ScrubberParts {
+  readonly store: LogStore;
+  readonly checks: LogChecks;
+  readonly repairer: Repairer;
+  readonly options: ScrubOptions;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Returns the number of commits so far. While clients and peers cause new ones, the scrub runs at a quarter of its rate. */
+  readonly commits: () => number;
+}
+
+/** The least that a segment counts against the rate, in bytes: even a short one needs its signature checked. */
+const minCost = 16 * 1024;
+/** What one lookup of an entry in the views, and counting one message of a topic, count against the rate, in bytes. */
+const [lookUpCost, countCost] = [4_096, 64];
+/**
+ * In each pass, the entries of one in this many segments are looked up in the indexes, a different one each time, because a
+ * lookup takes many times as long as hashing. After damage to an index, all entries are looked up.
+ */
+const lookUpShare = 16;
+/** Bytes in one page of an index. */
+const pageCost = 4_096;
+/** Shorter pauses are added up, in milliseconds, because timers are not more precise. */
+const minPauseMs = 5;
+const busyFactor = 4;
+/** Reported places that wait for a check. The next pass would find any others. */
+const maxSuspects = 64;
+/** Least time between two full checks of a log that readers report, in milliseconds. */
+const minExamineIntervalMs = 60_000;
+/** Time between attempts to repair what no peer could return, in milliseconds. It doubles up to `max`. */
+const retryMs = { first: 1_000, max: 60_000 } as const;
+
+/**
+ * Continuously checks all logs, quarantines damaged segments, fetches them from peers, and corrects views that do not match
+ * the logs. Works in slices of one segment and pauses in between to keep to its rate. Damage that readers report is checked
+ * first, without pauses.
+ */
+export class Scrubber implements Stoppable {
+  readonly name = 'scrub';
+  readonly counts: DamageCounts;
+  readonly #parts: ScrubberParts;
+  readonly #stopped = new AbortController();
+  readonly #suspects = new Map<string, DamagedPlace>();
+  /** When each log was last checked in full because of a report. */
+  readonly #examinedAtMs = new Map<string, number>();
+  /** How often each log was replaced by another branch. A check that began before a replacement is discarded. */
+  readonly #replaced = new Map<string, number>();
+  /** Segments checked in this pass; determines which ones are looked up in the indexes. */
+  #segmentsChecked = 0;
+  #looksUpAll = false;
+  #owedMs = 0;
+  /** Commits at the last pause. */
+  #commits = 0;
+  #wake = Promise.withResolvers<void>();
+  #retryMs: number = retryMs.first;
+  #retryAtMs = Number.NEGATIVE_INFINITY;
+  #running: Promise<void> | undefined;
+
+  constructor(parts: ScrubberParts) {
+    this.#parts = parts;
+    this.counts = parts.repairer.counts;
+    parts.store.onDamage((damage) => this.suspect(damage));
+  }
+
+  start(): void {
+    this.#parts.repairer.count();
+    this.#running = this.#run().catch((error: unknown) => {
+      if (!this.#stopped.signal.aborted) this.#parts.logger.error({ err: error }, 'the scrub stopped after an error');
+    });
+  }
+
+  /** Reports damage that a reader found. It is checked next, unless it is already known. */
+  suspect({ message, place }: DataDamage): void {
+    if (place === undefined || this.#suspects.size >= maxSuspects) return;
+    if (place.seq !== undefined && isQuarantined(this.#parts.store.flushed, place.origin, place.seq)) return;
+    const key = `${place.origin}/${place.seq ?? ''}`;
+    if (this.#suspects.has(key)) return;
+    this.#parts.logger.warn({ ...place, reason: message }, 'a read found damaged data');
+    this.#suspects.set(key, place);
+    this.#wake.resolve();
+  }
+
+  /** Abandons the check of this log that is under way, because another branch replaces the log. */
+  logReplaced(origin: string): void {
+    this.#replaced.set(origin, this.#timesReplaced(origin) + 1);
+  }
+
+  async stop(): Promise<void> {
+    this.#stopped.abort();
+    this.#wake.resolve();
+    await this.#running;
+  }
+
+  get #isStopped(): boolean {
+    return this.#stopped.signal.aborted;
+  }
+
+  async #run(): Promise<void> {
+    while (!this.#isStopped) {
+      try {
+        const { store, repairer } = this.#parts;
+        if ((await this.#runPaced(scrubIndexes(store, repairer), pageCost)) === true) this.#looksUpAll = true;
+        // An index record that is found missing during a pass makes the next pass look up everything.
+        const looksUpAll = this.#looksUpAll;
+        this.#looksUpAll = false;
+        for (const { head } of readHeads(store.flushed)) await this.#scrubLog(head.origin, looksUpAll);
+        await this.#runPaced(scrubTopics(store, repairer), countCost);
+        await this.#runPaced(scrubStates(store, repairer), lookUpCost);
+        this.counts.passes += 1;
+        this.#segmentsChecked = 0;
+        await this.#waitForNextPass();
+      } catch (error) {
+        if (this.#isStopped) return;
+        this.#parts.logger.error({ err: error }, 'the scrub failed and will retry');
+        await this.#pause(retryMs.first);
+      }
+    }
+  }
+
+  #timesReplaced(origin: string): number {
+    return this.#replaced.get(origin) ?? 0;
+  }
+
+  async #scrubLog(origin: string, looksUpAll: boolean): Promise<void> {
+    const scrub = this.#scrubOf(origin, 0);
+    const replaced = this.#timesReplaced(origin);
+    while (!this.#isStopped) {
+      await this.#doUrgent();
+      if (replaced !== this.#timesReplaced(origin)) return;
+      const isDue = (this.#segmentsChecked++ + this.counts.passes) % lookUpShare === 0;
+      const bytes = await this.#checkNext(scrub, looksUpAll || isDue);
+      if (bytes === undefined) return;
+      await this.#throttle(bytes);
+    }
+  }
+
+  /** Runs `steps` at the scrub's rate. Each step yields an amount of work; `cost` converts it to bytes. */
+  async #runPaced<Result>(steps: AsyncGenerator<number, Result>, cost: number): Promise<Result | undefined> {
+    for (let step = await steps.next(); ; step = await steps.next()) {
+      if (step.done === true) return step.value;
+      if (this.#isStopped) return undefined;
+      await this.#throttle(step.value * cost);
+      await this.#doUrgent();
+    }
+  }
+
+  /** Waits for the next pass and handles urgent work meanwhile. */
+  async #waitForNextPass(): Promise<void> {
+    const { clock, options } = this.#parts;
+    const untilMs = clock.monotonicMs() + options.pauseMs;
+    for (let leftMs = options.pauseMs; leftMs > 0 && !this.#isStopped; leftMs = untilMs - clock.monotonicMs()) {
+      const retryInMs = this.counts.quarantined > 0 ? this.#retryAtMs - clock.monotonicMs() : leftMs;
+      await this.#pause(Math.max(0, Math.min(leftMs, retryInMs)));
+      await this.#doUrgent();
+    }
+  }
+
+  async #doUrgent(): Promise<void> {
+    while (this.#suspects.size > 0 && !this.#isStopped) {
+      const [[key, place] = []] = this.#suspects;
+      if (key === undefined || place === undefined) break;
+      await this.#examine(place);
+      this.#suspects.delete(key);
+    }
+    if (this.counts.quarantined > 0 && this.#parts.clock.monotonicMs() >= this.#retryAtMs)
+      await this.#repairQuarantined();
+  }
+
+  /** Checks the segment that contains a place. If that shows no damage, checks the whole log. */
+  async #examine({ origin, seq }: DamagedPlace): Promise<void> {
+    if (seq !== undefined) {
+      const [pair] = this.#parts.store.flushed.range('segments', seqsDownFrom(origin, seq));
+      const scrub = this.#scrubOf(origin, pair === undefined ? 0 : seqOfKey(pair[0]));
+      const before = this.counts.found + this.counts.treeNodes;
+      const replaced = this.#timesReplaced(origin);
+      const isSame = (): boolean => replaced === this.#timesReplaced(origin);
+      while (scrub.next <= seq && isSame() && (await this.#checkNext(scrub, true)) !== undefined);
+      if (this.counts.found + this.counts.treeNodes > before) return;
+    }
+    const nowMs = this.#parts.clock.monotonicMs();
+    if (nowMs - (this.#examinedAtMs.get(origin) ?? Number.NEGATIVE_INFINITY) < minExamineIntervalMs) return;
+    this.#examinedAtMs.set(origin, nowMs);
+    const scrub = this.#scrubOf(origin, 0);
+    const replaced = this.#timesReplaced(origin);
+    const isSame = (): boolean => replaced === this.#timesReplaced(origin) && !this.#isStopped;
+    while (isSame() && (await this.#checkNext(scrub, false)) !== undefined) await nextTurn();
+  }
+
+  #scrubOf(origin: string, from: number): OriginScrub {
+    return new OriginScrub(this.#parts.store.flushed, origin, this.#parts.checks, from);
+  }
+
+  /**
+   * Checks the next segment and applies the findings. Returns the number of bytes read, or undefined at the end of the log.
+   */
+  async #checkNext(scrub: OriginScrub, looksUp: boolean): Promise<number | undefined> {
+    const step = scrub.checkNext();
+    if (step === undefined) return undefined;
+    this.counts.scrubbedBytes += step.bytes;
+    for (const finding of step.findings) await this.#apply(finding);
+    if (step.sound === undefined) return step.bytes;
+    if (await this.#parts.repairer.repairViews(step.sound, looksUp)) this.#looksUpAll = true;
+    return step.bytes + (looksUp ? step.sound.entries.length * lookUpCost : 0);
+  }
+
+  async #apply(finding: Finding): Promise<void> {
+    const applied = await this.#parts.repairer.apply(finding);
+    if (!applied || finding.kind === 'tree') return;
+    this.#retryMs = retryMs.first;
+    this.#retryAtMs = Number.NEGATIVE_INFINITY;
+  }
+
+  /** Tries to repair every quarantined segment from any peer. */
+  async #repairQuarantined(): Promise<void> {
+    const { repairer, clock, logger } = this.#parts;
+    let failed = 0;
+    for (const stretch of repairer.open()) {
+      if (!this.#isStopped && (await repairer.repair(stretch)) !== undefined) failed += 1;
+    }
+    repairer.count();
+    if (failed === 0) return;
+    this.#retryAtMs = clock.monotonicMs() + this.#retryMs;
+    logger.error({ segments: failed, retryMs: this.#retryMs }, 'no peer could return some of the damaged segments');
+    this.#retryMs = Math.min(retryMs.max, 2 * this.#retryMs);
+  }
+
+  async #throttle(bytes: number): Promise<void> {
+    const { options, commits } = this.#parts;
+    const before = this.#commits;
+    this.#commits = commits();
+    const factor = this.#commits > before ? busyFactor : 1;
+    this.#owedMs += (factor * 1_000 * Math.max(bytes, minCost)) / options.bytesPerSecond;
+    if (this.#owedMs < minPauseMs) return await nextTurn();
+    const owedMs = this.#owedMs;
+    this.#owedMs = 0;
+    await this.#pause(owedMs);
+  }
+
+  /** Ends early if something is urgent or the scrub is stopped. */
+  async #pause(ms: number): Promise<void> {
+    if (this.#suspects.size > 0 || this.#isStopped) return;
+    this.#wake = Promise.withResolvers();
+    const timer = setTimeout(() => this.#wake.resolve(), ms);
+    await this.#wake.promise;
+    clearTimeout(timer);
+  }
+}

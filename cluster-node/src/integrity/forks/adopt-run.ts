@@ -1,0 +1,198 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { maxMessagesListed, type OriginRepair, type SetAsideReport } from '@grapevine/shared/contracts/repair.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { toHex } from '@grapevine/shared/log/bytes.ts';
+import { hashAt } from '@grapevine/shared/merkle/tree-hash.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Logger } from 'pino';
+import type { Bodies } from '../../storage/archive/bodies.ts';
+import { damaged } from '../../storage/store/damage.ts';
+import { sizeOf } from '../../storage/store/head-record.ts';
+import { seqKey } from '../../storage/store/keys.ts';
+import type { CheckedSegment, LogStore } from '../../storage/store/log-store.ts';
+import { appendSegment } from '../../storage/views/append-segment.ts';
+import { type FoundSegment, type LogChecks, readSegment } from '../damage/read-segment.ts';
+import type { AdoptRequest, RepairTask } from '../damage/repair-task.ts';
+import type { CopySource } from '../damage/repairer.ts';
+import { cutLog } from './cut-log.ts';
+import type { FoundFork } from './find-fork.ts';
+import { type Branch, fetchBranch } from './other-branch.ts';
+import { SetAside } from './set-aside.ts';
+import { forkToJson } from './signed-head.ts';
+
+/** The part of a node that accepts segments and remembers where each log ends. */
+export interface LogHolder {
+  /** Stops accepting segments of this log. Segments accepted before are still committed. */
+  hold(origin: string): void;
+  /** Accepts segments again, starting from the log as it is in the store now. It ends with `adopted`, unless replacing it has failed. */
+  release(origin: string, adopted: readonly CheckedSegment[]): void;
+}
+
+export interface AdoptParts {
+  readonly store: Pick<LogStore, 'flushed' | 'maintain' | 'segmentsFrom'>;
+  readonly bodies: Pick<Bodies, 'fetchSegment'>;
+  readonly checks: LogChecks;
+  readonly source: CopySource;
+  /** Compares all logs with those of the member of this name. */
+  readonly compareWith: (peer: string) => Promise<readonly FoundFork[]>;
+  /** Marks forks of this log from entry `seq` on as resolved. */
+  readonly overcome: (origin: string, seq: number) => Promise<void>;
+  readonly holder: LogHolder;
+  /** The folder for branches that are set aside. */
+  readonly folder: string;
+  /** The origin under which this node writes. */
+  readonly ownOrigin: string;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/** The progress with one forked log. */
+interface Progress {
+  readonly fork: FoundFork;
+  /** Why this node's branch is still in place. */
+  why: string | undefined;
+  setAside: SetAsideReport | undefined;
+}
+
+/**
+ * Replaces this node's branch of forked logs with that of one peer, because an operator decided so.
+ *
+ * Nothing is destroyed: the entries that the peer does not have are first written to a folder, with the evidence of the
+ * fork. Then they are removed from the log, newest first. The transaction that removes the last of them also appends the
+ * first segments of the other branch. So after a crash the log is always a prefix of one branch, and the same request
+ * continues the work. The rest of the other branch arrives by gossip.
+ */
+export class AdoptRun implements RepairTask {
+  complete = false;
+  readonly #parts: AdoptParts;
+  readonly #request: AdoptRequest;
+  readonly #stop: AbortSignal;
+  #logs: readonly Progress[] = [];
+
+  constructor(parts: AdoptParts, request: AdoptRequest, stop: AbortSignal) {
+    this.#parts = parts;
+    this.#request = request;
+    this.#stop = stop;
+  }
+
+  async run(): Promise<void> {
+    const { origin, adopt, dryRun } = this.#request;
+    const forks = await this.#parts.compareWith(adopt);
+    const chosen = forks.filter((fork) => origin === undefined || fork.origin === origin);
+    const why = dryRun ? `It would be set aside and replaced by the branch of ${adopt}.` : 'Not tried yet.';
+    this.#logs = chosen.map((fork) => ({ fork, why, setAside: undefined }));
+    for (const log of this.#logs) {
+      if (!dryRun && !this.#stop.aborted) await this.#tryAdopt(log);
+    }
+    this.complete = !this.#stop.aborted;
+  }
+
+  report(): OriginRepair[] {
+    return this.#logs.map(({ fork: { origin, seq, own, other }, why, setAside = null }) => {
+      const { adopt: peer } = this.#request;
+      const stretch = {
+        firstSeq: seq,
+        endSeq: own.head.size,
+        damage: `Node ${peer} has another branch, also signed by the origin.`,
+      };
+      return {
+        origin,
+        state: setAside === null ? 'forked' : 'adopted',
+        size: sizeOf(this.#parts.store.flushed, origin),
+        checked: 0,
+        damaged: 0,
+        mended: 0,
+        treeNodes: 0,
+        left: why === undefined ? [] : [{ ...stretch, why }],
+        fork: { seq, own: toHex(own.id), other: toHex(other.id), peer },
+        setAside,
+      };
+    });
+  }
+
+  async #tryAdopt(progress: Progress): Promise<void> {
+    try {
+      progress.setAside = await this.#adopt(progress.fork);
+      progress.why = undefined;
+    } catch (error) {
+      if (!(error instanceof GrapevineError)) throw error;
+      progress.why = error.message;
+    }
+  }
+
+  async #adopt(fork: FoundFork): Promise<SetAsideReport> {
+    const { store, checks, source, holder, ownOrigin } = this.#parts;
+    const { origin, seq } = fork;
+    if (origin === ownOrigin) throw new GrapevineError('UNAVAILABLE', ownLogMessage);
+    const branch = await fetchBranch(store.flushed, { origin, seq, peer: this.#request.adopt }, source, checks);
+    holder.hold(origin);
+    let adopted: readonly CheckedSegment[] = [];
+    try {
+      // Wait for segments that were accepted before `hold`.
+      await store.maintain(() => undefined);
+      const report = await this.#setAside(fork, branch);
+      await this.#replace(origin, branch);
+      adopted = branch.segments;
+      await this.#parts.overcome(origin, branch.size);
+      return report;
+    } finally {
+      holder.release(origin, adopted);
+    }
+  }
+
+  /** Writes this node's branch to a folder. */
+  async #setAside(fork: FoundFork, { size: from }: Branch): Promise<SetAsideReport> {
+    const { store, folder, clock, logger } = this.#parts;
+    const { origin, seq: firstSeq } = fork;
+    const { adopt: peer } = this.#request;
+    const endSeq = sizeOf(store.flushed, origin);
+    const messages: SetAsideReport['messages'] = [];
+    await using kept = await SetAside.create(folder, forkToJson(fork, peer, clock.wallMs()), clock.wallMs());
+    for (let next = from; next < endSeq; ) {
+      this.#stop.throwIfAborted();
+      const found = await this.#read(origin, next);
+      await kept.add(found);
+      messages.push(...messagesIn(found, firstSeq, maxMessagesListed - messages.length));
+      next = found.segment.head.size;
+      await nextTurn();
+    }
+    await kept.finish();
+    logger.warn({ origin, firstSeq, endSeq, folder: kept.name }, 'set a branch of a forked log aside');
+    return { peer, folder: kept.name, firstSeq, endSeq, messages };
+  }
+
+  async #read(origin: string, firstSeq: number): Promise<FoundSegment> {
+    const { store, bodies, checks } = this.#parts;
+    const isArchived = await bodies.fetchSegment(origin, firstSeq);
+    const bytes = isArchived
+      ? store.segmentsFrom(origin, firstSeq, 1)[0]
+      : store.flushed.get('segments', seqKey(origin, firstSeq));
+    if (bytes !== undefined) return readSegment(origin, firstSeq, bytes, checks.hash);
+    throw damaged(`Segment ${origin}/${firstSeq} is missing or in quarantine: repair this log first.`, { origin });
+  }
+
+  async #replace(origin: string, { size, segments }: Branch): Promise<void> {
+    const { store, checks, logger } = this.#parts;
+    for (let more = true; more; ) {
+      this.#stop.throwIfAborted();
+      more = await store.maintain((batch, indexes) => {
+        if (cutLog(batch, indexes, checks.hash, origin, size)) return true;
+        for (const segment of segments) appendSegment(batch, indexes, segment);
+        return false;
+      });
+    }
+    logger.warn({ origin, seq: size, peer: this.#request.adopt }, 'adopted the other branch of a forked log');
+  }
+}
+
+const ownLogMessage =
+  'This node writes this log itself. It is moving to a new origin and restarts by itself. Retry after that.';
+
+function messagesIn({ entries, leafHashes }: FoundSegment, from: number, count: number): SetAsideReport['messages'] {
+  const all = entries.flatMap((entry, i) => {
+    if (entry === undefined || entry.seq < from) return [];
+    const { seq, topic, author } = entry;
+    return [{ seq, id: toHex(hashAt(leafHashes, i)), topic, author }];
+  });
+  return all.slice(0, count);
+}

@@ -1,0 +1,75 @@
+/** Removes the newest entries of a log. A node does so only when it replaces its branch of a forked log. */
+import { hashesInTile, leavesOfTile, tileLevels, tileWidth } from '@grapevine/shared/merkle/tiles.ts';
+import { hashLength, type TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
+import type { Segment } from '../../replication/wire/segment.ts';
+import { lowerAgeCursors } from '../../storage/retention/progress.ts';
+import type { Batch } from '../../storage/store/batch.ts';
+import { damaged } from '../../storage/store/damage.ts';
+import { encodeHeadRecord, readHead } from '../../storage/store/head-record.ts';
+import type { Indexes } from '../../storage/store/indexes.ts';
+import type { KeyValueReader } from '../../storage/store/key-value.ts';
+import { originKey, seqKey, tileKey, tileOfKey } from '../../storage/store/keys.ts';
+import { segmentAt } from '../../storage/store/stored-log.ts';
+import { eraseEntries } from '../../storage/views/erasure.ts';
+
+/** Bytes of segments removed in one step. Commits wait for some milliseconds meanwhile. */
+const stepBytes = 128 * 1024;
+/** The highest possible tile number. */
+const lastTile = 2 ** 48 - 1;
+
+/** The segment that contains entry `seq`, which the log must have. Throws `DataDamage` if it cannot be read. */
+export function requireSegment(reader: KeyValueReader, origin: string, seq: number): Segment {
+  const segment = segmentAt(reader, origin, seq);
+  if (segment === undefined) throw damaged(`Expected a segment with entry ${origin}/${seq}, found none.`, { origin });
+  return segment;
+}
+
+/**
+ * Removes segments from the end of a log, its tree and the views, until the log has `size` entries or the step is full. A
+ * segment must end at `size`. Each step leaves a complete log with matching views. Returns whether another step is needed.
+ * Throws `DataDamage` if something cannot be read; `batch` must then be discarded.
+ */
+export function cutLog(batch: Batch, indexes: Indexes, hash: TreeHash, origin: string, size: number): boolean {
+  let bytes = 0;
+  let end = readHead(batch, origin)?.head.size ?? 0;
+  while (end > size && bytes < stepBytes) {
+    const segment = requireSegment(batch, origin, end - 1);
+    const seqs = segment.records.map((_, i) => segment.firstSeq + i);
+    eraseEntries(batch, indexes, hash, segment, seqs);
+    batch.delete('segments', seqKey(origin, segment.firstSeq));
+    cutHead(batch, origin, segment.firstSeq);
+    end = segment.firstSeq;
+    bytes += segment.bytes.length;
+  }
+  cutTiles(batch, origin, end);
+  lowerAgeCursors(batch, origin, end);
+  // Lookups ignore index records of removed entries. The flush makes a restart read the log from here on.
+  indexes.flush(batch);
+  return end > size;
+}
+
+/** Restores the head that the origin signed with the segment that is now the last one. */
+function cutHead(batch: Batch, origin: string, size: number): void {
+  const ordinal = readHead(batch, origin)?.ordinal ?? 0;
+  if (size === 0) batch.delete('heads', originKey(origin));
+  else {
+    const { head } = requireSegment(batch, origin, size - 1);
+    batch.put('heads', originKey(origin), encodeHeadRecord({ ordinal, head }));
+  }
+}
+
+/** Truncates tiles to `size` leaves. Tiles only grow at their end, so the rest stays valid. */
+function cutTiles(batch: Batch, origin: string, size: number): void {
+  for (let group = 0, nodes = size; ; group++, nodes = Math.floor(nodes / 2 ** tileLevels)) {
+    const first = Math.floor(nodes / tileWidth);
+    const range = { from: tileKey(origin, group, first), to: tileKey(origin, group, lastTile) };
+    const tiles = [...batch.range('tiles', range)];
+    for (const [key, bytes] of tiles) {
+      const length = hashesInTile(leavesOfTile(tileOfKey(key), size)) * hashLength;
+      if (length === 0) batch.delete('tiles', key.slice());
+      else if (bytes.length > length) batch.put('tiles', key.slice(), bytes.slice(0, length));
+    }
+    // Each group has fewer nodes than the one below it, so all groups above an empty one are empty.
+    if (tiles.length === 0 && nodes === 0) return;
+  }
+}

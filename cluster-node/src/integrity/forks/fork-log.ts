@@ -1,0 +1,78 @@
+/**
+ * The table `forks`: evidence of every fork that this node has seen. Open forks are never removed or overwritten. Of the
+ * resolved ones, the latest are kept.
+ *
+ * ```
+ * key    origin 16 · seq u48 · first 8 bytes of this node's id there · first 8 bytes of the other id
+ * value  JSON, see `forkSchema`
+ * ```
+ */
+import { type Fork, forkSchema } from '@grapevine/shared/contracts/node-api.ts';
+import { ByteWriter, fromHex } from '@grapevine/shared/log/bytes.ts';
+import type { Batch } from '../../storage/store/batch.ts';
+import { damaged } from '../../storage/store/damage.ts';
+import type { KeyValueReader } from '../../storage/store/key-value.ts';
+import { everything } from '../../storage/store/keys.ts';
+
+/** Limit for open forks. An origin forks when a backup is restored, so even dozens are implausible. */
+const maxOpen = 256;
+/** Limit for resolved forks, which are kept for reference. */
+const maxEnded = 64;
+
+/** Open forks first, then the latest first. */
+export function listForks(reader: KeyValueReader): Fork[] {
+  const forks = Array.from(reader.range('forks', everything), ([, value]) => decode(value));
+  const openFirst = ({ endedMs }: Fork): number => (endedMs === null ? 0 : 1);
+  return forks.sort((a, b) => openFirst(a) - openFirst(b) || b.foundMs - a.foundMs);
+}
+
+/**
+ * Records a fork that was just seen. A known fork keeps its first evidence and is open again. Returns the record, or
+ * undefined if the table is full.
+ */
+export function noteFork(batch: Batch, fork: Fork): Fork | undefined {
+  const key = keyOf(fork);
+  const known = batch.get('forks', key);
+  const noted = known === undefined ? fork : { ...decode(known), peer: fork.peer, seenMs: fork.seenMs, endedMs: null };
+  if (known === undefined && listForks(batch).filter(({ endedMs }) => endedMs === null).length >= maxOpen) {
+    return undefined;
+  }
+  batch.put('forks', key, encode(noted));
+  return noted;
+}
+
+/** Marks a fork as resolved, and removes the oldest resolved one if there are too many. */
+export function endFork(batch: Batch, fork: Fork, nowMs: number): void {
+  const others = listForks(batch).filter(({ endedMs }) => endedMs !== null);
+  for (const old of others.sort((a, b) => (b.endedMs ?? 0) - (a.endedMs ?? 0)).slice(maxEnded - 1)) {
+    batch.delete('forks', keyOf(old));
+  }
+  batch.put('forks', keyOf(fork), encode({ ...fork, endedMs: nowMs }));
+}
+
+function keyOf({ origin, seq, own, other }: Fork): Uint8Array {
+  const writer = new ByteWriter(38, 38);
+  writer.hex(origin);
+  writer.u48(seq);
+  writer.bytes(fromHex(own.id).subarray(0, 8));
+  writer.bytes(fromHex(other.id).subarray(0, 8));
+  return writer.finish();
+}
+
+function encode(fork: Fork): Uint8Array {
+  return new TextEncoder().encode(JSON.stringify(fork));
+}
+
+function decode(value: Uint8Array): Fork {
+  const parsed = forkSchema.safeParse(jsonOf(value));
+  if (!parsed.success) throw damaged('Expected the record of a fork, found something else.');
+  return parsed.data;
+}
+
+function jsonOf(value: Uint8Array): unknown {
+  try {
+    return JSON.parse(Buffer.from(value).toString());
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,79 @@
+import type { Fork, Member } from '@grapevine/shared/contracts/node-api.ts';
+import { nodeRoot } from '@grapevine/shared/log/node-root.fixture.ts';
+import { peaks } from '@grapevine/shared/merkle/geometry.ts';
+import { consistencyProof } from '@grapevine/shared/merkle/tree-reader.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import { SeededRandom } from '@grapevine/shared/ports/random.ts';
+import { createLogger } from '@grapevine/shared/telemetry/logging.ts';
+import type { NodeFacade } from '../../node-facade.ts';
+import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';
+import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
+import type { DataDamage } from '../../storage/store/damage.ts';
+import type { LogStore } from '../../storage/store/log-store.ts';
+import { ForkWatch, type PeerHistory } from './fork-watch.ts';
+import { headToJson } from './signed-head.ts';
+
+/** A fork watch that must not be started. */
+export function idleForkWatch(store: LogStore): ForkWatch {
+  return createForkWatch(store, { members: () => [] }, () => {
+    throw new Error('There are no peers.');
+  });
+}
+
+export interface WatchedNode {
+  readonly members: () => readonly Member[];
+  readonly onFork?: (fork: Fork) => void;
+  readonly onDamage?: (damage: DataDamage) => void;
+}
+
+/** Watches a store as `node-1`. */
+export function createForkWatch(
+  store: LogStore,
+  { members, onFork = () => undefined, onDamage = () => undefined }: WatchedNode,
+  historyOf: (peer: Member) => PeerHistory,
+): ForkWatch {
+  const head: NodeFacade['head'] = (origin) => store.heads().find((one) => one.origin === origin);
+  const root = { node: 'node-1', origin: '0'.repeat(32), messages: 0, origins: 0, token: '' };
+  const node = {
+    name: 'node-1',
+    log: store,
+    head,
+    members,
+    root: () => ({ ...root, root: rootOf(store) }),
+    suspect: onDamage,
+  };
+  return new ForkWatch({
+    node,
+    store,
+    checks: { hash: nodeTreeHash, verifier: nodeHeadVerifier },
+    historyOf,
+    intervalMs: 100,
+    random: new SeededRandom(1),
+    clock: systemClock,
+    logger: createLogger({ name: 'test', level: 'silent' }),
+    onFork,
+  });
+}
+
+/** The API of a peer that has this store. Its responses are not verified. */
+export function historyOf(store: LogStore): PeerHistory {
+  return {
+    root: async () => rootOf(store),
+    heads: async () => ({ heads: store.heads().map(headToJson) }),
+    treeOf: (origin) => {
+      const tree = store.tree(origin);
+      return {
+        peaks: async (size) => peaks(size).map(({ level, index }) => tree.node(level, index)),
+        below: async ({ level, index }, depth) => {
+          const nodes = Array.from({ length: 2 ** depth }, (_, i) => tree.node(level - depth, index * 2 ** depth + i));
+          return new Uint8Array(Buffer.concat(nodes));
+        },
+        consistency: async (from, to) => consistencyProof(tree, nodeTreeHash, from, to),
+      };
+    },
+  };
+}
+
+function rootOf(store: LogStore): string {
+  return nodeRoot(nodeTreeHash, store.heads()).toHex();
+}

@@ -1,0 +1,244 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { Fork, Member, SignedHeadJson } from '@grapevine/shared/contracts/node-api.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Random } from '@grapevine/shared/ports/random.ts';
+import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
+import { LRUCache } from 'lru-cache';
+import type { Logger } from 'pino';
+import type { NodeFacade } from '../../node-facade.ts';
+import { DataDamage } from '../../storage/store/damage.ts';
+import type { LogStore } from '../../storage/store/log-store.ts';
+import { ProvenTree } from '../damage/proven-tree.ts';
+import type { LogChecks } from '../damage/read-segment.ts';
+import type { FoundFork, PeerTree } from './find-fork.ts';
+import { findForkAt } from './find-fork-at.ts';
+import { endFork, listForks, noteFork } from './fork-log.ts';
+import { forkToJson } from './signed-head.ts';
+
+/** The API of one peer. Every call fails after its deadline. */
+export interface PeerHistory {
+  /** The peer's root. Equal roots mean equal content. */
+  root(): Promise<string>;
+  heads(): Promise<{ readonly heads: readonly SignedHeadJson[] }>;
+  treeOf(origin: string): PeerTree;
+}
+
+export interface ForkWatchParts {
+  readonly node: Pick<NodeFacade, 'name' | 'head' | 'members' | 'root' | 'log' | 'suspect'>;
+  readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
+  readonly checks: LogChecks;
+  readonly historyOf: (peer: Member) => PeerHistory;
+  /** Milliseconds between comparisons with a random peer. */
+  readonly intervalMs: number;
+  readonly random: Random;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Called each time a fork is seen, after it has been recorded. */
+  readonly onFork: (fork: Fork) => void;
+}
+
+export interface ForkCounts {
+  /** Open forks. */
+  open: number;
+  /** Forks found since the start. */
+  found: number;
+  /** Comparisons with a peer, by result. */
+  readonly comparisons: Record<'agreed' | 'forked' | 'failed', number>;
+}
+
+/** Milliseconds between checks for new or suspected peers. */
+const checkIntervalMs = 1_000;
+/** Least time between two comparisons with the same peer, in milliseconds, even if it is suspected. */
+const minIntervalMs = 5_000;
+/** Suspected peers that wait for a comparison. Any others are compared in their turn. */
+const maxSuspects = 256;
+/** Members remembered as compared: more than a node compares with in an hour. */
+const maxRemembered = 4_096;
+
+/**
+ * Compares this node's logs with those of its peers: with each new peer, with suspected ones, and from time to time with a random
+ * one and one that has a fork. If the roots are equal, that one request is enough. Forks are recorded on disk as evidence. Damaged data is
+ * not mistaken for a fork, because both sides must prove their trees.
+ */
+export class ForkWatch implements Stoppable {
+  readonly name = 'fork watch';
+  readonly counts: ForkCounts = { open: 0, found: 0, comparisons: { agreed: 0, forked: 0, failed: 0 } };
+  readonly #parts: ForkWatchParts;
+  /** Origins of peers that may have a fork or damage. */
+  readonly #suspects = new Set<string>();
+  /** When each process of a peer was last compared. */
+  readonly #comparedMs = new LRUCache<string, number>({ max: maxRemembered });
+  #nextRandomMs = Number.NEGATIVE_INFINITY;
+  #timer: NodeJS.Timeout | undefined;
+  #running: Promise<void> | undefined;
+  #isStopped = false;
+
+  constructor(parts: ForkWatchParts) {
+    this.#parts = parts;
+  }
+
+  start(): void {
+    this.#count();
+    this.#schedule();
+  }
+
+  /** Reports that the peer with this origin sent something that only a fork or damage explains. */
+  suspect(origin: string): void {
+    if (this.#suspects.size < maxSuspects) this.#suspects.add(origin);
+  }
+
+  /** Every recorded fork, open ones first. */
+  list(): Fork[] {
+    return listForks(this.#parts.store.flushed);
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    clearTimeout(this.#timer);
+    await this.#running;
+  }
+
+  /**
+   * Compares with `peer` now and records the result. Throws `UNAVAILABLE` or `UPSTREAM_FAILED` if the peer cannot be reached
+   * or contradicts itself, and `DataDamage` if this node's own tree does.
+   */
+  async compareWith(peer: Member): Promise<readonly FoundFork[]> {
+    this.#remember(peer);
+    const history = this.#parts.historyOf(peer);
+    if ((await history.root()) === this.#parts.node.root().root) {
+      await this.#record(peer, []);
+      return [];
+    }
+    const found: FoundFork[] = [];
+    const { heads } = await history.heads();
+    const { node, checks } = this.#parts;
+    for (const head of heads) {
+      const own = node.head(head.origin);
+      if (own === undefined) continue;
+      const tree = new ProvenTree(node.log.tree(head.origin), own, checks.hash);
+      const fork = await findForkAt(peer, tree, head, history.treeOf(head.origin), checks);
+      if (fork !== undefined) found.push(fork);
+      await nextTurn();
+    }
+    await this.#record(peer, found);
+    return found;
+  }
+
+  /** Marks forks of `origin` from entry `seq` on as resolved, because this node has replaced its branch. */
+  async overcome(origin: string, seq: number): Promise<void> {
+    const { store, clock } = this.#parts;
+    await store.maintain((batch) => {
+      const isResolved = (fork: Fork): boolean => fork.endedMs === null && fork.origin === origin && fork.seq >= seq;
+      for (const fork of listForks(batch)) if (isResolved(fork)) endFork(batch, fork, clock.wallMs());
+    });
+    this.#count();
+  }
+
+  #schedule(): void {
+    this.#timer = setTimeout(() => {
+      this.#running = this.#compareDue().finally(() => {
+        this.#running = undefined;
+        if (!this.#isStopped) this.#schedule();
+      });
+    }, checkIntervalMs);
+  }
+
+  async #compareDue(): Promise<void> {
+    const { clock, intervalMs } = this.#parts;
+    const peers = this.#reachable();
+    const nowMs = clock.monotonicMs();
+    const due = peers.filter((peer) => this.#isDue(peer, nowMs));
+    if (due.length === 0 && nowMs >= this.#nextRandomMs) {
+      const forked = this.#forked(peers);
+      due.push(...this.#pickRandom(forked), ...this.#pickRandom(peers.filter((peer) => !forked.includes(peer))));
+    }
+    for (const peer of due) {
+      if (this.#isStopped) return;
+      this.#suspects.delete(peer.origin);
+      await this.#tryCompare(peer);
+      this.#nextRandomMs = clock.monotonicMs() + intervalMs * (0.5 + this.#parts.random.float());
+    }
+  }
+
+  #reachable(): Member[] {
+    const { node } = this.#parts;
+    const isPeer = ({ name, state }: Member): boolean =>
+      name !== node.name && (state === 'alive' || state === 'suspect');
+    return node.members().filter(isPeer);
+  }
+
+  #isDue(peer: Member, nowMs: number): boolean {
+    const comparedMs = this.#comparedMs.get(processOf(peer));
+    return comparedMs === undefined || (this.#suspects.has(peer.origin) && nowMs - comparedMs >= minIntervalMs);
+  }
+
+  /** Returns the peers with open forks. Only a comparison with them shows that an operator has resolved one. */
+  #forked(peers: readonly Member[]): readonly Member[] {
+    if (this.counts.open === 0) return [];
+    const names = new Set(this.list().flatMap(({ endedMs, peer }) => (endedMs === null ? peer : [])));
+    return peers.filter(({ name }) => names.has(name));
+  }
+
+  #pickRandom(peers: readonly Member[]): readonly Member[] {
+    const chosen = peers[this.#parts.random.below(Math.max(1, peers.length))];
+    return chosen === undefined ? [] : [chosen];
+  }
+
+  async #tryCompare(peer: Member): Promise<void> {
+    const { logger, node } = this.#parts;
+    const { comparisons } = this.counts;
+    try {
+      const forks = await this.compareWith(peer);
+      comparisons[forks.length === 0 ? 'agreed' : 'forked'] += 1;
+    } catch (error) {
+      comparisons.failed += 1;
+      if (error instanceof DataDamage) node.suspect(error);
+      else logger.info({ peer: peer.name, reason: String(error) }, 'could not compare with a peer');
+    }
+  }
+
+  /** Records the forks found at a peer, and marks forks that it showed earlier as resolved. */
+  async #record(peer: Member, found: readonly FoundFork[]): Promise<void> {
+    const { store, clock, logger, onFork } = this.#parts;
+    const nowMs = clock.wallMs();
+    const isResolved = (fork: Fork): boolean =>
+      fork.endedMs === null &&
+      fork.peer === peer.name &&
+      !found.some(({ origin, seq }) => origin === fork.origin && seq === fork.seq);
+    if (found.length === 0 && this.counts.open === 0) return;
+    const before = new Set(
+      this.list().flatMap(({ endedMs, own, other }) => (endedMs === null ? own.id + other.id : [])),
+    );
+    const noted = await store.maintain((batch) => {
+      for (const fork of listForks(batch)) if (isResolved(fork)) endFork(batch, fork, nowMs);
+      return found.map((fork) => noteFork(batch, forkToJson(fork, peer.name, nowMs)));
+    });
+    this.#count();
+    for (const fork of noted) {
+      if (fork === undefined)
+        logger.error({ peer: peer.name }, 'found a fork, but the limit for recorded forks is reached');
+      else this.#report(fork, before.has(fork.own.id + fork.other.id));
+      if (fork !== undefined) onFork(fork);
+    }
+  }
+
+  #report({ origin, seq, peer, own, other }: Fork, isKnown: boolean): void {
+    if (isKnown) return;
+    this.counts.found += 1;
+    const details = { origin, seq, peer, ownId: own.id, otherId: other.id };
+    this.#parts.logger.error(details, 'found a fork: a peer has another branch of this log, also signed by its origin');
+  }
+
+  #count(): void {
+    this.counts.open = this.list().filter(({ endedMs }) => endedMs === null).length;
+  }
+
+  #remember(peer: Member): void {
+    this.#comparedMs.set(processOf(peer), this.#parts.clock.monotonicMs());
+  }
+}
+
+/** Identifies one process of a peer. After a restart its data may differ. */
+function processOf({ name, origin, bootEpoch }: Member): string {
+  return `${name} ${origin} ${bootEpoch}`;
+}

@@ -1,0 +1,295 @@
+/** Rebuilds a node's data from its segments: trees, ordinals of origins, lost heads, and all views. */
+import { hashesInTile, leavesOfTile } from '@grapevine/shared/merkle/tiles.ts';
+import { hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
+import { maxSegmentRecords } from '../../replication/wire/segment.ts';
+import { archiveNotes } from '../../storage/retention/archived-remains.ts';
+import { Batch } from '../../storage/store/batch.ts';
+import { changesLength } from '../../storage/store/changes.ts';
+import { readStored, unlessDamaged } from '../../storage/store/damage.ts';
+import { encodeHeadRecord, readHead, readHeads } from '../../storage/store/head-record.ts';
+import { Indexes } from '../../storage/store/indexes.ts';
+import { positionChanges, readPosition } from '../../storage/store/journal-position.ts';
+import type {
+  Change,
+  KeyRange,
+  KeyValue,
+  KeyValueReader,
+  KeyValueStore,
+  Table,
+} from '../../storage/store/key-value.ts';
+import {
+  everything,
+  ordinalKey,
+  originKey,
+  postingOfKey,
+  seqKey,
+  successor,
+  tileOfKey,
+  tilesOf,
+  topicOfPosting,
+} from '../../storage/store/keys.ts';
+import type { Stretch } from '../../storage/store/quarantine.ts';
+import { completeViews, hasLaterViews, requireSchema } from '../../storage/store/schema.ts';
+import { originsIn, treeOf } from '../../storage/store/stored-log.ts';
+import { unsignedPlace } from '../../storage/unsigned-commit.ts';
+import { postedBytes, postedRecords } from '../../storage/views/postings.ts';
+import { projectSegment } from '../../storage/views/projection.ts';
+import { allRecords, decodeRecord } from '../../storage/views/state-records.ts';
+import { addPosting, Posting } from '../../storage/views/topic-postings.ts';
+import { addKeyed } from '../../storage/views/topic-state.ts';
+import { applyFinding } from '../damage/apply-finding.ts';
+import { OriginScrub } from '../damage/origin-scrub.ts';
+import type { FoundSegment, LogChecks } from '../damage/read-segment.ts';
+import { recoverLogs } from '../damage/recover.ts';
+
+/**
+ * Bytes of keys and values in one transaction when copying. Larger transactions need more memory and hardly save any
+ * flushes.
+ */
+const copyBytes = 2 * 1024 * 1024;
+/** Entries whose views are written in one transaction. Each takes some hundred bytes of memory. */
+const projectedEntries = 4096;
+
+/** Options of a rebuild. `onProgress` reports that `done` of `entries` entries are processed. */
+export interface RebuildOptions {
+  readonly checks: LogChecks;
+  /** Wall clock in milliseconds. */
+  readonly nowMs: number;
+  readonly onProgress: (done: number, entries: number) => void;
+}
+
+/**
+ * Fills the empty `target` with the data rebuilt from the segments in `source`. Copies quarantine, fork evidence, retention,
+ * an unsigned segment and the journal's position. Quarantines segments that do not lead to their signed head and keeps the old views of their
+ * entries, since these cannot be rebuilt. Throws `DATA_DAMAGED` if it cannot determine where a log ends; `target` is then
+ * unusable.
+ */
+export async function rebuild(source: KeyValueReader, target: KeyValueStore, options: RebuildOptions): Promise<void> {
+  await requireSchema(target);
+  for (const table of ['quarantine', 'forks', 'retention'] as const) {
+    await copy(target, table, everything, (range) => source.range(table, range));
+  }
+  for (const notes of [archiveNotes, { from: unsignedPlace.key, to: successor(unsignedPlace.key) }]) {
+    await copy(target, 'meta', notes, (range) => source.range('meta', range));
+  }
+  const origins = [...new Set([...originsIn(source, 'heads'), ...originsIn(source, 'segments')])].sort();
+  await target.write(origins.flatMap((origin, ordinal) => originRecords(source, origin, ordinal)));
+  options.onProgress(0, entriesIn(target));
+  for (const origin of origins) {
+    await copy(target, 'segments', tilesOf(origin), (range) => source.range('segments', range));
+    // Tiles are only needed where entries are missing.
+    await copy(target, 'tiles', tilesOf(origin), (range) => readable(source.range('tiles', range)));
+  }
+  await recoverLogs(target, options.checks, options.nowMs);
+  await new ViewsRebuild(source, target, options).run();
+  const position = readPosition(source);
+  await target.write([completeViews, ...(position === undefined ? [] : positionChanges(position))]);
+}
+
+/** The records of one origin: its ordinal, which may be a new one, and its head if that can be read. */
+function originRecords(source: KeyValueReader, origin: string, ordinal: number): Change[] {
+  const key = originKey(origin);
+  const record = unlessDamaged(() => readHead(source, origin));
+  const changes: Change[] = [{ table: 'origins', key: ordinalKey(ordinal), value: key }];
+  if (record === undefined) return changes;
+  return [...changes, { table: 'heads', key, value: encodeHeadRecord({ ordinal, head: record.head }) }];
+}
+
+/** The number of entries according to the heads. */
+function entriesIn(data: KeyValueReader): number {
+  return readHeads(data).reduce((sum, { head }) => sum + head.size, 0);
+}
+
+/** Copies the records that `read` returns for `range` into `table`, in pieces of limited size. */
+async function copy(
+  target: KeyValueStore,
+  table: Table,
+  range: KeyRange,
+  read: (range: KeyRange) => Iterable<KeyValue>,
+): Promise<void> {
+  for (let { from } = range; ; ) {
+    const piece: Change[] = [];
+    let bytes = 0;
+    for (const [key, value] of read({ ...range, from })) {
+      const change = { table, key: key.slice(), value };
+      piece.push(change);
+      bytes += changesLength([change]);
+      if (bytes >= copyBytes) break;
+    }
+    const last = piece.at(-1);
+    if (last === undefined) return;
+    await target.write(piece);
+    from = successor(last.key);
+  }
+}
+
+/** Yields records until the database cannot be read any further. Use it for data that can be rebuilt if missing. */
+function* readable(pairs: Iterable<KeyValue>): Generator<KeyValue> {
+  const iterator = pairs[Symbol.iterator]();
+  try {
+    for (;;) {
+      let next: IteratorResult<KeyValue>;
+      try {
+        next = iterator.next();
+      } catch {
+        return;
+      }
+      if (next.done === true) return;
+      yield next.value;
+    }
+  } finally {
+    iterator.return?.();
+  }
+}
+
+/** Corrects the trees and builds the views, segment by segment. The heads in `target` are already correct. */
+class ViewsRebuild {
+  readonly #source: KeyValueReader;
+  readonly #target: KeyValueStore;
+  readonly #options: RebuildOptions;
+  readonly #indexes = new Indexes();
+  #batch: Batch;
+  /** Entries in the current batch, and in the batches written before. */
+  #waiting = 0;
+  #done = 0;
+  readonly #entries: number;
+  /** Unreadable stretches by origin: as many as there are damaged places. */
+  readonly #unread = new Map<string, Stretch[]>();
+
+  constructor(source: KeyValueReader, target: KeyValueStore, options: RebuildOptions) {
+    this.#source = source;
+    this.#target = target;
+    this.#options = options;
+    this.#batch = new Batch(target);
+    this.#entries = entriesIn(target);
+  }
+
+  async run(): Promise<void> {
+    for (const { ordinal, head } of readHeads(this.#target)) await this.#rebuildOrigin(head.origin, ordinal);
+    if (this.#unread.size > 0) {
+      await this.#keepPostings();
+      if (hasLaterViews(this.#source)) await this.#keepStates();
+    }
+    this.#indexes.flush(this.#batch);
+    await this.#write();
+    this.#options.onProgress(this.#entries, this.#entries);
+  }
+
+  async #rebuildOrigin(origin: string, ordinal: number): Promise<void> {
+    const { checks, nowMs } = this.#options;
+    await this.#cutTiles(origin);
+    const scrub = new OriginScrub(this.#target, origin, checks);
+    for (let at = scrub.next, step = scrub.checkNext(); step !== undefined; at = scrub.next, step = scrub.checkNext()) {
+      for (const finding of step.findings) applyFinding(this.#batch, finding, nowMs);
+      // The scrub reads flushed data, and bridges gaps with the tree.
+      if (step.findings.length > 0) await this.#write();
+      if (step.sound === undefined) await this.#keepUnread({ origin, firstSeq: at, endSeq: scrub.next }, ordinal);
+      else this.#project(step.sound, ordinal);
+      if (this.#waiting >= projectedEntries) await this.#write();
+    }
+  }
+
+  /** Cuts tiles at the end of the log. The scrub finds missing nodes later. */
+  async #cutTiles(origin: string): Promise<void> {
+    const size = readHead(this.#target, origin)?.head.size ?? 0;
+    const cut: Change[] = [];
+    for (const [key, bytes] of this.#target.range('tiles', tilesOf(origin))) {
+      const length = hashesInTile(leavesOfTile(tileOfKey(key), size)) * hashLength;
+      if (bytes.length <= length) continue;
+      cut.push({ table: 'tiles', key: key.slice(), value: length === 0 ? undefined : bytes.slice(0, length) });
+    }
+    if (cut.length > 0) await this.#target.write(cut);
+  }
+
+  #project(found: FoundSegment, ordinal: number): void {
+    this.#indexes.reserve(this.#batch, found.entries.length);
+    projectSegment(this.#batch, this.#indexes, { ...found, nodes: [] }, ordinal);
+    this.#waiting += found.entries.length;
+  }
+
+  /**
+   * Keeps unreadable entries in the views: indexes their ids and keeps the marks of hidden ones. Their postings follow at
+   * the end.
+   */
+  async #keepUnread(stretch: Stretch, ordinal: number): Promise<void> {
+    const { origin, firstSeq, endSeq } = stretch;
+    this.#unread.set(origin, [...(this.#unread.get(origin) ?? []), stretch]);
+    const hidden = { from: seqKey(origin, firstSeq), to: seqKey(origin, endSeq) };
+    await copy(this.#target, 'hidden', hidden, (range) => readable(this.#source.range('hidden', range)));
+    for (let from = firstSeq; from < endSeq; from += maxSegmentRecords) {
+      const to = Math.min(endSeq, from + maxSegmentRecords);
+      const tree = treeOf(this.#target, origin);
+      this.#indexes.reserve(this.#batch, to - from);
+      for (let seq = from; seq < to; seq++) {
+        const id = unlessDamaged(() => tree.node(0, seq));
+        if (id !== undefined) this.#indexes.ids.add(id, { ordinal, seq });
+      }
+      this.#waiting += to - from;
+      if (this.#waiting >= projectedEntries) await this.#write();
+    }
+  }
+
+  /** Copies the postings of unreadable entries, because a later repair of their segments relies on them. */
+  async #keepPostings(): Promise<void> {
+    for (let { from } = everything; ; ) {
+      let seen: Uint8Array | undefined;
+      for (const [key, value] of readable(this.#source.range('postings', { ...everything, from }))) {
+        const own = key.slice();
+        seen = own;
+        this.#waiting += unlessDamaged(() => this.#keepPosting(own, value)) ?? 0;
+        if (this.#waiting >= projectedEntries) break;
+      }
+      if (seen === undefined) return;
+      from = successor(seen);
+      await this.#write();
+    }
+  }
+
+  /** Copies what the states of topics know about unreadable entries, which could be the newest of their keys. */
+  async #keepStates(): Promise<void> {
+    for (let { from } = allRecords; ; ) {
+      let seen: Uint8Array | undefined;
+      for (const [key, value] of readable(this.#source.range('meta', { ...allRecords, from }))) {
+        const own = key.slice();
+        seen = own;
+        const found = unlessDamaged(() => decodeRecord(own, value));
+        if (found === undefined || found.kind === 'shown' || !this.#isUnread(found.message)) continue;
+        addKeyed(this.#batch, found.key, found.message);
+        this.#waiting += 1;
+        if (this.#waiting >= projectedEntries) break;
+      }
+      if (seen === undefined) return;
+      from = successor(seen);
+      await this.#write();
+    }
+  }
+
+  /** Copies a posting if its entries are unreadable. Returns how many entries it has, or 0. */
+  #keepPosting(key: Uint8Array, value: Uint8Array): number {
+    const { topic, place } = readStored('Posting', () => ({ topic: topicOfPosting(key), place: postingOfKey(key) }));
+    if (!this.#isUnread(place)) return 0;
+    const tree = treeOf(this.#target, place.origin);
+    const posting = new Posting();
+    for (const record of postedRecords(value)) posting.add(record, tree.node(0, place.firstSeq + record), 0);
+    posting.bytes = postedBytes(value);
+    addPosting(this.#batch, topic, place, posting);
+    return posting.records.length;
+  }
+
+  /** Whether the segment of `origin` that starts at `firstSeq` cannot be read. */
+  #isUnread({ origin, firstSeq }: Pick<Stretch, 'origin' | 'firstSeq'>): boolean {
+    const stretches = this.#unread.get(origin) ?? [];
+    return stretches.some((stretch) => stretch.firstSeq <= firstSeq && firstSeq < stretch.endSeq);
+  }
+
+  async #write(): Promise<void> {
+    const { flushes } = this.#indexes;
+    await this.#target.write(this.#batch.changes());
+    this.#indexes.settle(flushes, this.#target);
+    this.#batch = new Batch(this.#target);
+    this.#done += this.#waiting;
+    this.#waiting = 0;
+    // The final progress is reported after the last write, because copied postings count twice.
+    if (this.#done < this.#entries) this.#options.onProgress(this.#done, this.#entries);
+  }
+}

@@ -1,0 +1,80 @@
+import type { Now } from '../../replication/core/ports.ts';
+import type { DeadLetter } from './events.ts';
+import type { GroupState } from './group-state.ts';
+import type { Message } from './message.ts';
+import { RangeSet } from './range-set.ts';
+import type { Failure, GroupRecord, LogRanges } from './records.ts';
+import { maxRetryDelayMs } from './retry-delay.ts';
+
+/** A message that was not processed. */
+export interface FailedMessage {
+  readonly message: Message;
+  /** Failed attempts, this one included. */
+  readonly attempts: number;
+  readonly reason: string;
+  /** Whether there are no further attempts, whatever the group's rules allow. */
+  readonly isFinal: boolean;
+  /** Whether a repeated message has no further runs either. */
+  readonly endsRepetition?: boolean;
+  /** Time until the next attempt, if there is one. */
+  readonly delayMs: number;
+}
+
+/** What becomes of some messages, and the records that say so. */
+export interface Decision {
+  /** Never delivered again. */
+  readonly settled: readonly Message[];
+  readonly retried: readonly { readonly message: Message; readonly failure: Failure }[];
+  readonly records: readonly GroupRecord[];
+  readonly deadLetters: readonly DeadLetter[];
+}
+
+/** `gone`: messages that are not even repeated. `nextRunMs`: the next time at which a message is repeated. */
+export function decide(
+  { group, rules, replay }: GroupState,
+  gone: readonly Message[],
+  done: readonly Message[],
+  failed: readonly FailedMessage[],
+  now: Now,
+  nextRunMs: (message: Message) => number,
+): Decision {
+  const settled = [...gone];
+  const retried: { message: Message; failure: Failure }[] = [];
+  const deadLetters: DeadLetter[] = [];
+  /** This run has ended. */
+  const end = (message: Message): void => {
+    const { origin, seq } = message.position;
+    const runMs = nextRunMs(message);
+    const failure = { origin, seq, runMs, attempts: 0, retryAtMs: runMs, reason: '' };
+    if (Number.isFinite(runMs)) retried.push({ message, failure });
+    else settled.push(message);
+  };
+  for (const message of done) end(message);
+  for (const { message, attempts, reason, isFinal, endsRepetition, delayMs } of failed) {
+    const { origin, seq } = message.position;
+    if (isFinal || attempts >= rules.maxAttempts) {
+      if (endsRepetition === true) settled.push(message);
+      else end(message);
+      const letter = { group, origin, seq, reason, attempts };
+      deadLetters.push(message.position.repetition === undefined ? letter : { ...letter, runMs: message.runMs });
+    } else {
+      const waitMs = Math.min(maxRetryDelayMs, delayMs);
+      const retryAtMs = Math.ceil(now.wallMs + waitMs);
+      retried.push({ message, failure: { origin, seq, runMs: message.runMs, attempts, retryAtMs, reason } });
+    }
+  }
+  const records: GroupRecord[] = [];
+  if (settled.length > 0) records.push({ kind: 'settle', group, replay, settled: rangesOf(settled) });
+  if (retried.length > 0)
+    records.push({ kind: 'retry', group, replay, failures: retried.map(({ failure }) => failure) });
+  return { settled, retried, records, deadLetters };
+}
+
+/** Consecutive messages of the group give one range, whatever lies between them in the log. */
+function rangesOf(messages: readonly Message[]): LogRanges[] {
+  const logs = new Map<string, RangeSet>();
+  for (const { position } of messages) {
+    logs.getOrInsertComputed(position.origin, () => new RangeSet()).add([position.from, position.seq + 1]);
+  }
+  return [...logs].map(([origin, ranges]) => ({ origin, ranges: ranges.ranges() }));
+}

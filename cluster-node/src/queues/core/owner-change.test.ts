@@ -1,0 +1,134 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { SeededRandom } from '@grapevine/shared/ports/random.ts';
+import { GroupQueue } from './group-queue.ts';
+import { GroupState } from './group-state.ts';
+import { SingleNode } from './queues.fixture.ts';
+import { noReplay } from './records.ts';
+import { slotOf } from './slots.ts';
+
+function nodeWithLeasedJob() {
+  const node = new SingleNode();
+  node.publish({});
+  const [receipt] = node.lease();
+  const extend = () => node.request({ type: 'extend', ticket: node.nextTicket(), group: 'jobs', receipts: [receipt] });
+  const renew = () => {
+    node.request({ type: 'remove', ticket: node.nextTicket(), group: 'jobs' });
+    assert.equal(node.define({}), 'defined');
+  };
+  return { node, receipt, extend, renew, attempts: () => node.lease(10).map(({ attempt }) => attempt) };
+}
+
+describe('the next owner', () => {
+  it('does not wait for an extended lease that was released', () => {
+    const { node, receipt, extend, attempts } = nodeWithLeasedJob();
+    extend();
+    node.settle(receipt, { kind: 'release' });
+    node.restart();
+    assert.deepEqual(attempts(), [1]);
+  });
+
+  it('accepts the receipt of the delivery after a release', () => {
+    const { node, receipt, extend } = nodeWithLeasedJob();
+    extend();
+    node.settle(receipt, { kind: 'release' });
+    const [next] = node.lease();
+    node.restart();
+    assert.deepEqual([node.settle(receipt), node.settle(next)], ['late', 'settled']);
+  });
+
+  it('neither waits for the leases of a removed group nor accepts its receipts', () => {
+    for (const isExtended of [false, true]) {
+      const { node, receipt, extend, renew, attempts } = nodeWithLeasedJob();
+      if (isExtended) extend();
+      renew();
+      assert.equal(node.define({ topics: ['jobs', 'more'] }), 'defined');
+      node.restart();
+      assert.deepEqual([node.settle(receipt), attempts()], ['late', [1]]);
+    }
+  });
+
+  it('does not let a repeated settlement cancel a replay', () => {
+    const { node, receipt, attempts } = nodeWithLeasedJob();
+    node.settle(receipt);
+    node.replay(0);
+    node.restart();
+    assert.deepEqual([node.settle(receipt), attempts()], ['late', [1]]);
+  });
+});
+
+it('a job that was settled elsewhere frees its key when its worker reports', () => {
+  const node = new SingleNode();
+  node.define({ isOrdered: true });
+  node.publish({ key: 'ada' }, { key: 'ada' });
+  const [receipt] = node.lease(10);
+  const { origin, seq } = receipt;
+  node.queues
+    .state('jobs')
+    .apply({ kind: 'settle', group: 'jobs', replay: noReplay, settled: [{ origin, ranges: [[seq, seq + 1]] }] });
+  assert.deepEqual([node.settle(receipt), node.lease(10).length], ['late', 1]);
+});
+
+const higherClaim = { kind: 'claim', claim: { slot: slotOf('jobs'), epoch: 9, origin: 'b', boot: 1 } };
+
+it('an owner that loses its group refuses an unconfirmed extension, instead of ending the lease', () => {
+  const { node, receipt } = nodeWithLeasedJob();
+  const ticket = node.nextTicket();
+  node.queues.step({ type: 'extend', ticket, group: 'jobs', receipts: [receipt] }, node.now);
+  node.step({
+    type: 'flushed',
+    sizes: [],
+    records: [{ origin: 'b', seq: 0, record: higherClaim }],
+    topics: [],
+    written: [],
+  });
+  node.wait(3_000);
+  assert.equal(node.response(ticket).type, 'refused');
+});
+
+it('an owner without its right lets no lease fail, because the next owner may have extended it', () => {
+  const state = new GroupState('jobs');
+  const { disk, now } = nodeWithLeasedJob().node;
+  const written = [];
+  const ports = { state, reader: disk, random: new SeededRandom(1), isGone: () => false, epoch: 1, emit: () => {} };
+  const queue = new GroupQueue(
+    { leaseMs: 30_000, retryMs: 1_000 },
+    { ...ports, nextToken: () => ({ epoch: 1, counter: 1 }), write: (records) => written.push(...records) },
+    { startedMs: 0, untilMs: 0, unknown: new Map() },
+  );
+  queue.want({ ticket: 1, count: 1, deadlineMs: 0 });
+  queue.advance(now, true);
+  const later = { ...now, monotonicMs: now.monotonicMs + 60_000 };
+  queue.advance(later, false);
+  assert.deepEqual([written, queue.wakeAtMs(later, false)], [[], Number.POSITIVE_INFINITY]);
+  queue.advance(later, true);
+  assert.equal(written[0].kind, 'retry');
+});
+
+describe('a receipt of a later owner', () => {
+  const requests = {
+    settle: (receipt) => ({ settlements: [{ receipt, outcome: { kind: 'done' } }] }),
+    extend: (receipt) => ({ receipts: [receipt] }),
+  };
+  for (const [type, fieldsOf] of Object.entries(requests)) {
+    it(`is not for an owner without its right to judge, in ${type}`, () => {
+      const { node, receipt } = nodeWithLeasedJob();
+      const later = { ...receipt, token: { epoch: receipt.token.epoch + 1, counter: 1 } };
+      const send = () => node.request({ type, ticket: node.nextTicket(), group: 'jobs', ...fieldsOf(later) });
+      assert.notEqual(send().type, 'refused', 'while it has the right, there is no later owner');
+      node.now = { ...node.now, monotonicMs: node.now.monotonicMs + 5_000 };
+      assert.equal(send().why, 'no-owner');
+    });
+  }
+});
+
+it('an owner that is cut off ends the waits of its workers, who can then look for its successor', () => {
+  const { node, receipt } = nodeWithLeasedJob();
+  const ticket = node.nextTicket();
+  node.step({ type: 'lease', ticket, group: 'jobs', count: 1, timeoutMs: 20_000 });
+  node.step({ type: 'nodes', available: [] });
+  assert.equal(node.response(ticket)?.why, 'no-owner');
+  node.step({ type: 'nodes', available: ['node-1'] });
+  node.settle(receipt, { kind: 'release' });
+  assert.equal(node.lease().length, 1);
+});

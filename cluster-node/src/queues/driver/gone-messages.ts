@@ -1,0 +1,60 @@
+import { isDeepStrictEqual } from 'node:util';
+import { groupHeader, repetitionOf } from '@grapevine/shared/contracts/queue-headers.ts';
+import { equalBytes } from '@grapevine/shared/log/bytes.ts';
+import { hlcMs } from '@grapevine/shared/log/hlc.ts';
+import type { LocalEntry } from '../../replication/wire/archived-record.ts';
+import { unlessDamaged } from '../../storage/store/damage.ts';
+import type { KeyValueReader } from '../../storage/store/key-value.ts';
+import { isHidden } from '../../storage/views/duplicates.ts';
+import { compareMessages } from '../../storage/views/postings.ts';
+import { keyOfTopic } from '../../storage/views/state-records.ts';
+import { walkKey } from '../../storage/views/topic-state.ts';
+import type { Views } from '../../storage/views/views.ts';
+import type { Place } from '../core/records.ts';
+
+interface Stored {
+  /** Everything that is flushed. */
+  readonly store: KeyValueReader;
+  readonly views: Pick<Views, 'entry' | 'hasEnded'>;
+}
+
+/** Messages that are read before each run, some milliseconds for all. Earlier runs have seen the older ones. */
+const maxNewer = 1_000;
+
+/** Whether a message was erased, or is repeated but has no runs from the time `runMs` on. False while it is damaged. */
+export function isGone(stored: Stored, group: string, { origin, seq }: Place, runMs: number): boolean {
+  const found = unlessDamaged(() => stored.views.entry(origin, seq) ?? 'erased');
+  if (found === undefined || found === 'erased') return found === 'erased';
+  if (repetitionOf(found.entry.headers) === undefined) return false;
+  return stored.views.hasEnded(found.id, group) || isReplaced(stored, group, found.entry, runMs);
+}
+
+/**
+ * Whether a newer message with its key has replaced a repeated one for this group. This is how clients change or end a repetition. An unchanged
+ * message replaces only the runs after its publication, where its own begin. While the answer is in damaged data, the repetition continues,
+ * because its end is final.
+ */
+function isReplaced({ store, views }: Stored, group: string, repeated: LocalEntry, runMs: number): boolean {
+  const { topic, key } = repeated;
+  // Another message owns its idempotency key, and is repeated instead.
+  if (isHidden(store, repeated)) return true;
+  if (key === undefined) return false;
+  const hasReplacement = (): boolean => {
+    for (const message of walkKey(store, keyOfTopic(topic, key)).take(maxNewer)) {
+      if (compareMessages(message, repeated) <= 0) break;
+      const newer = views.entry(message.origin, message.seq)?.entry;
+      if (newer === undefined || (newer.headers[groupHeader] ?? group) !== group) continue;
+      if (runMs > hlcMs(newer.hlc) || !isUnchanged(repeated, newer)) return true;
+    }
+    return false;
+  };
+  return unlessDamaged(hasReplacement) === true;
+}
+
+/** Of an archived body, only the length is known here. In doubt, a run that was due takes place. */
+function isUnchanged(a: LocalEntry, b: LocalEntry): boolean {
+  const lengthOf = (entry: LocalEntry): number => (entry.body === undefined ? entry.bodyLength : entry.body.length);
+  const isSameBody =
+    a.body === undefined || b.body === undefined ? lengthOf(a) === lengthOf(b) : equalBytes(a.body, b.body);
+  return isSameBody && a.contentType === b.contentType && isDeepStrictEqual(a.headers, b.headers);
+}

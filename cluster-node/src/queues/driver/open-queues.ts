@@ -1,0 +1,121 @@
+import type { NodeConfig } from '@grapevine/shared/config/schema.ts';
+import { systemRandom } from '@grapevine/shared/ports/random.ts';
+import type { Logger } from 'pino';
+import type { ClusterNode } from '../../cluster-node.ts';
+import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
+import { httpUrl } from '../../replication/membership-report.ts';
+import { type PeerAccess, PeerClient } from '../../replication/peers/peer-client.ts';
+import { hasLostVotes, votesRecovered } from '../../storage/data-folder/voter-state.ts';
+import type { NodeStore } from '../../storage/open-node-store.ts';
+import type { UnfinishedWork } from '../../storage/retention/unfinished-work.ts';
+import { BacklogFigures } from './backlog-figures.ts';
+import { CheckedWork } from './checked-work.ts';
+import { Expiry } from './expiry.ts';
+import { MessagePositions } from './message-positions.ts';
+import { QueueDriver, type QueueNode } from './queue-driver.ts';
+import type { QueueService } from './queue-service.ts';
+import { RecentMessages } from './recent-messages.ts';
+import { RecordEraser } from './record-eraser.ts';
+import { suspensionClock } from './suspension-clock.ts';
+import { WorkerRequests } from './worker-requests.ts';
+
+export interface OpenQueuesParts {
+  readonly settings: NodeConfig;
+  readonly node: ClusterNode;
+  readonly store: NodeStore;
+  readonly bootEpoch: number;
+  readonly access: PeerAccess;
+  readonly logger: Logger;
+}
+
+export interface OpenQueues {
+  readonly driver: QueueDriver;
+  readonly service: QueueService;
+  readonly eraser: RecordEraser;
+  readonly backlogs: BacklogFigures;
+  /** For the archive, from which bodies can be fetched again. */
+  readonly work: UnfinishedWork;
+  /** For retention. */
+  readonly checkedWork: UnfinishedWork;
+}
+
+/** Connects the work queues to a node. Returns undefined if no voters are configured. Throws `DATA_DIR_UNUSABLE` or `DISK_FULL`. */
+export function openQueues({ settings, node, store, ...parts }: OpenQueuesParts): OpenQueues | undefined {
+  const { name, dataDir } = settings;
+  const { voters, leaseMs } = settings.queues;
+  if (voters.length === 0) return undefined;
+  const queueNode: QueueNode = {
+    hasJoined: () => node.replica.hasJoined,
+    canWrite: () => node.canWrite,
+    flushed: () => node.replica.flushed.vector,
+    members: () => node.replica.members(),
+    heldBy: (origin) => node.replica.heldBy(origin),
+    append: (drafts) => node.append(drafts),
+    suspect: (damage) => node.suspect(damage),
+    bodies: node.bodies,
+  };
+  const { views } = store;
+  const { closedLogs } = store.log;
+  const recent = new RecentMessages((id) => store.erasures.has(id));
+  const driver = new QueueDriver({
+    options: {
+      name,
+      origin: node.origin,
+      boot: parts.bootEpoch,
+      voters,
+      leaseMs,
+      hasLostVotes: hasLostVotes(dataDir, store.log.heads().length === 0),
+    },
+    node: queueNode,
+    store: store.log.flushed,
+    views,
+    reader: new MessagePositions(store.log.flushed, store.readEntry, recent, queueNode.suspect),
+    recent,
+    askVoter: async (voter, request, timeoutMs) => {
+      const address = { name: voter.name, http: httpUrl(voter) };
+      const vote = await new PeerClient(address, parts.access, AbortSignal.timeout(timeoutMs)).vote(request);
+      return vote && { ...vote, vector: closedLogs.expand(vote.vector) };
+    },
+    onVotesRecovered: () => votesRecovered(dataDir),
+    clock: suspensionClock,
+    random: systemRandom,
+    logger: parts.logger,
+  });
+  const eraser = new RecordEraser({
+    store: store.log,
+    hash: nodeTreeHash,
+    isObsolete: (record) => driver.hasStarted && driver.queues.isObsolete(record),
+    clock: suspensionClock,
+    logger: parts.logger,
+    onDamage: (damage) => node.suspect(damage),
+  });
+  const work = new Expiry(driver);
+  return {
+    driver,
+    eraser,
+    backlogs: new BacklogFigures({
+      driver,
+      origin: node.origin,
+      store: store.log.flushed,
+      views,
+      clock: suspensionClock,
+      logger: parts.logger,
+    }),
+    work,
+    checkedWork: new CheckedWork({
+      work,
+      flushed: queueNode.flushed,
+      survey: () => driver.survey(),
+      isUsed: () => driver.queues.isUsed,
+      clock: suspensionClock,
+    }),
+    service: new WorkerRequests({
+      driver,
+      node: queueNode,
+      views,
+      recent,
+      closedLogs,
+      store: store.log.flushed,
+    }),
+  };
+}

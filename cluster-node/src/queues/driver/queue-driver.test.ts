@@ -1,0 +1,89 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate as eventLoopRound } from 'node:timers/promises';
+import { queuesTopic } from '@grapevine/shared/log/internal-topics.ts';
+import { ManualClock } from '@grapevine/shared/ports/clock.ts';
+import { systemRandom } from '@grapevine/shared/ports/random.ts';
+import { OriginLog, startHlc } from '@grapevine/test/fixtures/origin-log.ts';
+import { until } from '@grapevine/test/fixtures/until.ts';
+import { record } from '../../replication/core/member.fixture.ts';
+import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
+import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
+import { encodeRecord } from '../core/record-bytes.ts';
+import { noReplay } from '../core/records.ts';
+import { QueueDriver } from './queue-driver.ts';
+import { RecentMessages } from './recent-messages.ts';
+
+const job = { origin: 'a'.repeat(32), seq: 0 };
+
+function settlement(group) {
+  const settled = [{ origin: job.origin, ranges: [[0, 1]] }];
+  return { topic: queuesTopic, body: encodeRecord({ kind: 'settle', group, replay: noReplay, settled })[0] };
+}
+
+/** The driver of node-1, whose disk has 2,000 records. It has begun to read them. */
+async function startDriver(t, voters, others = {}) {
+  const { log } = await MemoryLogStore.open(nodeTreeHash);
+  const origin = new OriginLog('a');
+  for (let i = 0; i < 10; i++) await log.commit([origin.segment(Array(200).fill(settlement(`group-${i}`)))]);
+  const flushed = () => new Map(log.heads().map((head) => [head.origin, head.size]));
+  const driver = new QueueDriver({
+    options: { name: 'node-1', origin: origin.id, boot: 1, voters, leaseMs: 30_000, hasLostVotes: false },
+    node: { hasJoined: () => true, canWrite: () => true, flushed, members: () => others.members ?? [] },
+    askVoter: others.askVoter,
+    store: log.flushed,
+    recent: new RecentMessages(() => false),
+    clock: new ManualClock(),
+    random: systemRandom,
+  });
+  t.after(() => driver.stop());
+  driver.review();
+  return { log, driver };
+}
+
+test('a voter votes only once it has read all records, including older ones that arrive meanwhile', async (t) => {
+  const { log, driver } = await startDriver(t, ['node-1']);
+  const late = [new OriginLog('b', startHlc - 10_000n).segment([settlement('late')])];
+  await log.commit(late);
+  driver.committed(late);
+  assert.equal(driver.isAboutToVote, true);
+  assert.throws(() => driver.vote({ requestId: 1, claims: [] }), { code: 'UNAVAILABLE' });
+  await until('it has read the records', () => !driver.isAboutToVote);
+  assert.deepEqual([...driver.vote({ requestId: 2, claims: [] }).vector.values()], [2_000, 1]);
+  for (const group of ['group-0', 'group-9', 'late']) assert.ok(driver.queues.state(group)?.isSettled(job), group);
+});
+
+test('the readiness of other nodes does not wait for the records', async (t) => {
+  const { driver } = await startDriver(t, ['node-2']);
+  assert.deepEqual([driver.hasStarted, driver.isAboutToVote], [false, false]);
+});
+
+test('a voter that has started claims nothing before it has heard from all others, whose groups it would take', async (t) => {
+  const vote = { requestId: 0, agreed: [], vector: new Map(), isRecovering: false, doubts: [] };
+  const slow = Promise.withResolvers();
+  const askVoter = async ({ name }) => (name === 'node-2' ? vote : slow.promise);
+  const voters = ['node-1', 'node-2', 'node-3'];
+  const { driver } = await startDriver(t, voters, { members: [record(2), record(3)], askVoter });
+  const availableAfterReview = async () => {
+    await eventLoopRound();
+    driver.review();
+    return driver.available;
+  };
+  await until('it has read the records', () => driver.hasStarted);
+  assert.deepEqual([await availableAfterReview(), driver.isAboutToVote], [[], true]);
+  slow.resolve(vote);
+  assert.deepEqual([await availableAfterReview(), driver.isAboutToVote], [voters, false]);
+});
+
+test('a voter that adopts a shorter branch of a forked log learns its records, and reports only what it has', async (t) => {
+  const { log, driver } = await startDriver(t, ['node-1']);
+  await until('it has read the records', () => !driver.isAboutToVote);
+  const [rejected, adopted] = [[{}, {}, {}], [settlement('adopted')]].map((entries) =>
+    new OriginLog('b').segment(entries),
+  );
+  driver.committed([rejected]);
+  await log.commit([adopted]);
+  driver.logReplaced(adopted.segment.origin, [adopted]);
+  assert.deepEqual([...driver.vote({ requestId: 1, claims: [] }).vector.values()], [2_000, 1]);
+  assert.ok(driver.queues.state('adopted')?.isSettled(job));
+});

@@ -1,0 +1,426 @@
+import { setTimeout as pause } from 'node:timers/promises';
+import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { erasuresTopic, queuesTopic } from '@grapevine/shared/log/internal-topics.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Random } from '@grapevine/shared/ports/random.ts';
+import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
+import type { Logger } from 'pino';
+import type { EntryDraft } from '../../replication/core/entry-draft.ts';
+import type { Now } from '../../replication/core/ports.ts';
+import type { MemberDigest } from '../../replication/wire/messages.ts';
+import type { Bodies } from '../../storage/archive/bodies.ts';
+import { DataDamage, unlessDamaged } from '../../storage/store/damage.ts';
+import type { KeyValueReader } from '../../storage/store/key-value.ts';
+import type { CheckedSegment } from '../../storage/store/log-store.ts';
+import { erasedBy } from '../../storage/views/requested-erasures.ts';
+import type { Views } from '../../storage/views/views.ts';
+import type { QueueEffect, QueueEvent } from '../core/events.ts';
+import type { MessageReader } from '../core/message.ts';
+import { Queues } from '../core/queues.ts';
+import { decodeRecord, encodeRecord } from '../core/record-bytes.ts';
+import type { PlacedRecord } from '../core/records.ts';
+import type { VoteResponse } from '../core/voter.ts';
+import { DeadLetterDrafts } from './dead-letter-drafts.ts';
+import { isGone } from './gone-messages.ts';
+import { QueueCounts } from './queue-counts.ts';
+import type { RecentMessages } from './recent-messages.ts';
+import { readQueueRecords } from './stored-records.ts';
+import { type AskVoter, type Survey, type Vote, type VoteQuestion, Voters } from './voters.ts';
+
+export interface QueueDriverOptions {
+  readonly name: string;
+  readonly origin: string;
+  /** The boot epoch of this process. */
+  readonly boot: number;
+  /** Names of the nodes that vote. */
+  readonly voters: readonly string[];
+  readonly leaseMs: number;
+  /** Whether this node may have forgotten what it voted on. */
+  readonly hasLostVotes: boolean;
+}
+
+/** The node as the queues see it. */
+export interface QueueNode {
+  /** Whether this node knows that its own log is complete. */
+  hasJoined(): boolean;
+  /** Whether its disk accepts writes. */
+  canWrite(): boolean;
+  /** What is on disk of each log. */
+  flushed(): Vector;
+  members(): readonly MemberDigest[];
+  /** How many entries of this node's log the member with this origin has on disk. */
+  heldBy(origin: string): number;
+  /** Appends entries to this node's log, all or none, in the order of the calls. Resolves with the size that includes them. */
+  append(drafts: readonly EntryDraft[]): Promise<number>;
+  suspect(damage: DataDamage): void;
+  readonly bodies: Bodies;
+}
+
+export interface QueueDriverParts {
+  readonly options: QueueDriverOptions;
+  readonly node: QueueNode;
+  /** Everything that is flushed. */
+  readonly store: KeyValueReader;
+  readonly views: Pick<Views, 'entry' | 'locate' | 'hasEnded'>;
+  readonly reader: MessageReader;
+  /** From which `reader` takes new messages. */
+  readonly recent: Pick<RecentMessages, 'add'>;
+  readonly askVoter: AskVoter;
+  /** Called when this node votes again after a loss of its data. Throws if the disk fails. */
+  readonly onVotesRecovered: () => void;
+  /** Has to count while the machine is suspended. */
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly logger: Logger;
+}
+
+/** How long the agreement of a voter lasts. Shorter: other nodes take over sooner, but short pauses of a node cost its groups. */
+const voteMs = 2_000;
+/** The longest time for which a worker can have a message. */
+const maxLeaseMs = 12 * 3_600_000;
+/** The delay after the first failed attempt. */
+const retryMs = 1_000;
+/** Records of a group between two checkpoints. Fewer: a checkpoint is as long as the records of all unsettled messages. */
+const checkpointEvery = 1_000;
+/** Time between two reviews of the members. A node that died is noticed after two seconds, so more often would not help. */
+const reviewMs = 200;
+/** Time after which records that could not be read are tried again. Repairs take seconds. */
+const reloadMs = 5_000;
+/** Longest time for handing over all groups: claims, votes and releases take a few tenths of a second. */
+const handOverMs = 1_500;
+const handOverCheckMs = 20;
+/** The longest time that a timer can wait. */
+const maxTimerMs = 2 ** 31 - 1;
+
+type Ticketed = Exclude<Extract<QueueEvent, { readonly ticket: number }>, { readonly type: 'cancel' }>;
+type WithoutTicket<Event> = Event extends Ticketed ? Omit<Event, 'ticket'> : never;
+/** What a worker wants. */
+export type QueueRequest = WithoutTicket<Ticketed>;
+export type QueueResponse = Extract<QueueEffect, { readonly ticket: number }>;
+
+/** Connects the core of the work queues to the node: its log, its peers and its clock. */
+export class QueueDriver implements Stoppable {
+  readonly name = 'work queues';
+  readonly counts = new QueueCounts();
+  readonly #parts: QueueDriverParts;
+  readonly #voters: Voters;
+  readonly #deadLetters: DeadLetterDrafts;
+  readonly #ownSizeAtStart: number;
+  /** Undefined until this node knows that its own log is complete and has read all records. */
+  #queues: Queues | undefined;
+  /** The future `#queues`, while the records are being read. */
+  #loading: Queues | undefined;
+  /** What the queues know of the disk. */
+  readonly #applied = new Map<string, number>();
+  /** How many entries of this node's log each voter had when the queues were last told. */
+  readonly #held = new Map<string, number>();
+  readonly #open = new Map<number, (response: QueueResponse) => void>();
+  readonly #stop = new AbortController();
+  #ticket = 0;
+  #vote: VoteResponse | undefined;
+  #available: readonly string[] = [];
+  /** Whether this node has found out which voters are available. Before, it would claim the groups of others. */
+  #knowsVoters = false;
+  #reviewAtMs = 0;
+  #loadAtMs = 0;
+  #timer: NodeJS.Timeout | undefined;
+  #timerAtMs = Number.POSITIVE_INFINITY;
+  #isLeaving = false;
+
+  constructor(parts: QueueDriverParts) {
+    const { options, node, askVoter } = parts;
+    this.#parts = parts;
+    this.#deadLetters = new DeadLetterDrafts(parts.views, node.bodies);
+    this.#ownSizeAtStart = node.flushed().get(options.origin) ?? 0;
+    this.#voters = new Voters({
+      name: options.name,
+      voters: options.voters,
+      members: () => node.members(),
+      canWrite: () => node.canWrite(),
+      isUsed: () => this.#queues?.isUsed ?? false,
+      clock: parts.clock,
+      isRecovering: () => this.#queues?.isRecovering ?? false,
+      ask: (voter, request, timeoutMs) => {
+        const { name, boot } = options;
+        return askVoter(voter, this.#isLeaving ? { ...request, leaving: { name, boot } } : request, timeoutMs);
+      },
+      onResponse: (from, response) => this.#step({ type: 'vote-response', from, response }),
+    });
+  }
+
+  get nodeName(): string {
+    return this.#parts.options.name;
+  }
+
+  get hasStarted(): boolean {
+    return this.#queues !== undefined;
+  }
+
+  /** Whether this voter still reads the records, or asks the other voters for the first time. Until that ends, no other voter should be restarted. */
+  get isAboutToVote(): boolean {
+    const { name, voters } = this.#parts.options;
+    // A repair may need other nodes, whose start must not wait for it.
+    return !this.#knowsVoters && this.#loadAtMs === 0 && voters.includes(name);
+  }
+
+  /** The core, for reading its state. Throws `UNAVAILABLE` while this node is starting. */
+  get queues(): Queues {
+    if (this.#queues !== undefined) return this.#queues;
+    throw new GrapevineError('UNAVAILABLE', 'The work queues of this node are starting.', { retryAfterSeconds: 1 });
+  }
+
+  /** The voters that run and can own groups. */
+  get available(): readonly string[] {
+    return this.#available;
+  }
+
+  /** Whether this node reaches enough voters that do not abstain. */
+  get hasQuorum(): boolean {
+    return this.#voters.isMajority(this.#available);
+  }
+
+  /** Whether this node delivers the messages of a group, or could soon. Otherwise workers should not wait here. */
+  isWorthWaiting(group: string): boolean {
+    const isFit = this.#available.includes(this.nodeName) && this.hasQuorum;
+    return isFit || this.queues.mayDeliver(group, this.now().monotonicMs);
+  }
+
+  /** Why there are too few. */
+  get missingVoters(): string {
+    return this.#voters.explainMissing(this.#available);
+  }
+
+  survey(): Promise<Survey> {
+    return this.#voters.survey();
+  }
+
+  now(): Now {
+    const { clock } = this.#parts;
+    return { wallMs: clock.wallMs(), monotonicMs: clock.monotonicMs() };
+  }
+
+  /** Call this after every step of the node. It costs next to nothing while no records wait for voters. */
+  review(): void {
+    if (this.#stop.signal.aborted) return;
+    if (this.#queues?.isConfirming === true) this.#noteHolders();
+    const nowMs = performance.now();
+    if (this.#queues === undefined) {
+      if (this.#loading === undefined && nowMs >= this.#loadAtMs && this.#parts.node.hasJoined()) void this.#start();
+      return;
+    }
+    if (nowMs < this.#reviewAtMs) return;
+    const { name } = this.#parts.options;
+    const available = this.#voters.available().filter((voter) => !this.#isLeaving || voter !== name);
+    this.#knowsVoters ||= this.#voters.hasTriedAll;
+    if (!this.#knowsVoters) return;
+    this.#reviewAtMs = nowMs + reviewMs;
+    if (available.join() === this.#available.join()) return;
+    this.#available = available;
+    this.#step({ type: 'nodes', available });
+  }
+
+  /** Call this with the segments of every commit. */
+  committed(segments: readonly CheckedSegment[]): void {
+    if (this.#queues === undefined && this.#loading === undefined) return;
+    const records: PlacedRecord[] = [];
+    const topics = new Set<string>();
+    for (const { entries } of segments) {
+      for (const entry of entries) {
+        if (entry === undefined) continue;
+        const { topic, body } = entry;
+        const record = topic === queuesTopic && body !== undefined ? decodeRecord(body) : undefined;
+        if (record === undefined) topics.add(entry.topic);
+        else records.push({ origin: entry.origin, seq: entry.seq, record });
+      }
+    }
+    if (this.#loading !== undefined) {
+      this.#loading.load(records);
+      return;
+    }
+    this.#parts.recent.add(segments);
+    const sizes = segments
+      .map(({ segment: { origin, head } }) => ({ origin, size: head.size }))
+      .filter(({ origin, size }) => size > (this.#applied.get(origin) ?? 0));
+    for (const { origin, size } of sizes) this.#applied.set(origin, size);
+    this.#step({ type: 'flushed', sizes, records, topics: [...topics], written: [] });
+    if (topics.has(erasuresTopic)) this.#noteErasures(segments);
+  }
+
+  /** Call this when the end of a forked log was removed. `adopted` are the segments in its place, which are part of no commit. */
+  logReplaced(origin: string, adopted: readonly CheckedSegment[]): void {
+    this.committed(adopted);
+    const size = this.#parts.node.flushed().get(origin) ?? 0;
+    this.#applied.set(origin, size);
+    this.#step({ type: 'log-replaced', origin, size });
+  }
+
+  /** Responds to another node that claims groups. Throws `UNAVAILABLE` while this node is starting. */
+  vote({ leaving, ...request }: VoteQuestion): Vote {
+    if (leaving !== undefined) this.#voters.noteLeaving(leaving.name, leaving.boot);
+    this.#vote = undefined;
+    this.#step({ type: 'vote-request', from: '', request });
+    const vote = this.#vote as VoteResponse | undefined;
+    if (vote !== undefined) return { ...vote, doubts: this.#voters.doubts() };
+    throw new GrapevineError('UNAVAILABLE', 'This node does not vote yet, because it is starting.', {
+      retryAfterSeconds: 1,
+    });
+  }
+
+  /** Resolves with the response of the core. If one of the signals is aborted before, a worker that waits for messages gets none. */
+  request(request: QueueRequest, ...signals: readonly AbortSignal[]): Promise<QueueResponse> {
+    const ticket = ++this.#ticket;
+    const { promise, resolve } = Promise.withResolvers<QueueResponse>();
+    this.#open.set(ticket, resolve);
+    this.#step({ ...request, ticket });
+    // Signals cost more than most requests, which have their response by now.
+    if (!this.#open.has(ticket) || signals.length === 0) return promise;
+    const cancel = (): void => {
+      if (!this.#open.delete(ticket)) return;
+      this.#step({ type: 'cancel', ticket, group: request.group });
+      resolve({ type: 'leased', ticket, deliveries: [] });
+    };
+    if (signals.some(({ aborted }) => aborted)) cancel();
+    for (const signal of signals) signal.addEventListener('abort', cancel, { once: true });
+    return promise.finally(() => {
+      for (const signal of signals) signal.removeEventListener('abort', cancel);
+    });
+  }
+
+  /** Lets other voters take over the groups of this node, which is about to stop. Their workers keep their jobs and hardly notice. */
+  async handOver(): Promise<void> {
+    if (this.#queues?.isOwner !== true || this.#available.length < 2) return;
+    this.#isLeaving = true;
+    this.#reviewAtMs = 0;
+    this.#voters.ask(this.#available, { requestId: 0, claims: [] });
+    const deadlineMs = performance.now() + handOverMs;
+    // If all voters stop, no node can take them over.
+    const mayEnd = (): boolean => this.#queues?.isOwner !== true || this.#available.length === 0;
+    while (!mayEnd() && performance.now() < deadlineMs) await pause(handOverCheckMs);
+  }
+
+  async stop(): Promise<void> {
+    this.#stop.abort();
+    clearTimeout(this.#timer);
+  }
+
+  async #start(): Promise<void> {
+    const { node, store, logger } = this.#parts;
+    const queues = this.#newQueues();
+    this.#loading = queues;
+    try {
+      for await (const records of readQueueRecords(store, this.#stop.signal)) queues.load(records);
+    } catch (error) {
+      if (!(error instanceof DataDamage)) throw error;
+      node.suspect(error);
+      this.#loadAtMs = performance.now() + reloadMs;
+      logger.error({ err: error }, 'the records of the work queues cannot be read; waiting for their repair');
+      return;
+    } finally {
+      this.#loading = undefined;
+    }
+    if (this.#stop.signal.aborted) return;
+    this.#queues = queues;
+    const sizes = Array.from(node.flushed(), ([origin, size]) => ({ origin, size }));
+    for (const { origin, size } of sizes) this.#applied.set(origin, size);
+    this.#step({ type: 'flushed', sizes, records: [], topics: [], written: [] });
+    this.review();
+  }
+
+  #newQueues(): Queues {
+    const { options, node, reader, random } = this.#parts;
+    // If others had entries of this node's own log that its disk lacked, it was restored from a backup.
+    const wasRestored = (node.flushed().get(options.origin) ?? 0) > this.#ownSizeAtStart;
+    const times = { voteMs, leaseMs: options.leaseMs, maxLeaseMs, retryMs, checkpointEvery };
+    return new Queues(
+      { ...options, ...times, hasLostData: options.hasLostVotes || wasRestored },
+      { reader, random, isGone: (group, place, runMs) => isGone(this.#parts, group, place, runMs) },
+    );
+  }
+
+  #step(event: QueueEvent): void {
+    const queues = this.#queues;
+    if (queues === undefined || this.#stop.signal.aborted) return;
+    const wasRecovering = queues.isRecovering;
+    for (const effect of queues.step(event, this.now())) this.#carryOut(effect);
+    if (wasRecovering && !queues.isRecovering) this.#noteRecovery();
+    this.#scheduleWake(queues.wakeAtMs);
+  }
+
+  #noteRecovery(): void {
+    try {
+      this.#parts.onVotesRecovered();
+    } catch (error) {
+      this.#parts.logger.warn({ err: error }, 'this voter will abstain once more after its next start');
+    }
+  }
+
+  /** A timer that fires too early is harmless, so a later time needs no new one. */
+  #scheduleWake(atMs: number): void {
+    if (atMs >= this.#timerAtMs) return;
+    clearTimeout(this.#timer);
+    this.#timerAtMs = atMs;
+    const wake = (): void => {
+      this.#timerAtMs = Number.POSITIVE_INFINITY;
+      this.#step({ type: 'wake' });
+    };
+    const delayMs = Math.ceil(atMs - this.now().monotonicMs);
+    this.#timer = setTimeout(wake, Math.min(Math.max(1, delayMs), maxTimerMs));
+  }
+
+  #carryOut(effect: QueueEffect): void {
+    this.counts.note(effect);
+    if (effect.type === 'write') this.#write(effect);
+    else if (effect.type === 'ask') this.#voters.ask(effect.voters, effect.request);
+    else if (effect.type === 'respond') this.#vote = effect.response;
+    else {
+      const respond = this.#open.get(effect.ticket);
+      this.#open.delete(effect.ticket);
+      respond?.(effect);
+    }
+  }
+
+  #write(effect: Extract<QueueEffect, { type: 'write' }>): void {
+    const { writeId } = effect;
+    this.#append(effect).then(
+      (size) => this.#step({ type: 'flushed', sizes: [], records: [], topics: [], written: [{ writeId, size }] }),
+      (error: unknown) => {
+        this.#parts.logger.warn({ err: error }, 'records of the work queues were not written');
+        this.#step({ type: 'write-failed', writeId });
+      },
+    );
+  }
+
+  /** Has to call `append` before it returns, because the records must be in the order of the effects. */
+  async #append({ records, deadLetters }: Extract<QueueEffect, { type: 'write' }>): Promise<number> {
+    const { node, options } = this.#parts;
+    const drafts = deadLetters.length === 0 ? [] : this.#deadLetters.draftsOf(deadLetters);
+    const author = `node:${options.name}`;
+    for (const record of records) {
+      for (const body of encodeRecord(record)) {
+        drafts.push({ topic: queuesTopic, author, contentType: 'application/octet-stream', headers: {}, body });
+      }
+    }
+    return await node.append(drafts);
+  }
+
+  #noteErasures(segments: readonly CheckedSegment[]): void {
+    const erased = segments.flatMap(({ entries }) =>
+      entries.flatMap((entry) => (entry === undefined ? [] : erasedBy(entry))),
+    );
+    const messages = erased.flatMap(({ id, topic }) => {
+      const place = unlessDamaged(() => this.#parts.views.locate(id));
+      return place === undefined ? [] : [{ ...place, topic }];
+    });
+    this.#step({ type: 'erased', messages });
+  }
+
+  #noteHolders(): void {
+    for (const { name, origin } of this.#voters.others()) {
+      const size = this.#parts.node.heldBy(origin);
+      if (size <= (this.#held.get(name) ?? 0)) continue;
+      this.#held.set(name, size);
+      this.#step({ type: 'held', voter: name, size });
+    }
+  }
+}

@@ -1,0 +1,39 @@
+import { uptime } from 'node:os';
+import { type Clock, systemClock } from '@grapevine/shared/ports/clock.ts';
+
+/**
+ * Milliseconds for which the difference between the two clocks is reused if the wall clock shows no pause. Half of the time for which the
+ * next owner of a group waits in addition.
+ */
+const reuseMs = 50;
+/** A larger jump of the wall clock, in milliseconds, may come from a suspension. */
+const maxJumpMs = 2;
+
+/**
+ * A clock that also counts while the machine is suspended. `clock.monotonicMs()` does not: after a pause, a node would believe that it
+ * still owned queues that another node took over meanwhile. `uptimeMs` does, but reads a file. The wall clock advances with it, so this
+ * notices a pause immediately.
+ */
+export function countSuspensions(clock: Clock, uptimeMs: () => number): Clock {
+  let aheadMs = Number.NEGATIVE_INFINITY;
+  let wallAheadMs = 0;
+  let readMs = Number.NEGATIVE_INFINITY;
+  return {
+    wallMs: () => clock.wallMs(),
+    setTimer: (callback, ms) => clock.setTimer(callback, ms),
+    monotonicMs: () => {
+      const nowMs = clock.monotonicMs();
+      const jumpMs = clock.wallMs() - nowMs - wallAheadMs;
+      if (nowMs - readMs < reuseMs && Math.abs(jumpMs) <= maxJumpMs) return nowMs + aheadMs;
+      const ownMs = uptimeMs();
+      readMs = clock.monotonicMs();
+      wallAheadMs = clock.wallMs() - readMs;
+      // The uptime is rounded down, to 10 ms on Linux.
+      aheadMs = Math.max(aheadMs, ownMs - readMs);
+      return readMs + aheadMs;
+    },
+  };
+}
+
+/** The clock of this machine. */
+export const suspensionClock: Clock = countSuspensions(systemClock, () => uptime() * 1_000);

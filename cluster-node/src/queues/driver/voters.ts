@@ -1,0 +1,197 @@
+import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { MemberDigest } from '../../replication/wire/messages.ts';
+import { majorityOf, type VoteRequest, type VoteResponse } from '../core/voter.ts';
+import { type Doubts, VoterFitness } from './voter-fitness.ts';
+
+/** `leaving`: the node that asks, if it is about to stop. */
+export interface VoteQuestion extends VoteRequest {
+  readonly leaving?: { readonly name: string; readonly boot: number } | undefined;
+}
+
+export interface Vote extends VoteResponse {
+  readonly doubts: Doubts;
+}
+
+/** Returns the vote of a member; undefined if it belongs to a release without work queues. Rejects if it does not respond in time. */
+export type AskVoter = (voter: MemberDigest, request: VoteQuestion, timeoutMs: number) => Promise<Vote | undefined>;
+
+/** What the other voters have on disk. */
+export interface Survey {
+  /** Of those that have responded and do not abstain. */
+  readonly vectors: readonly Vector[];
+  /** How many of them make a majority, together with this node if it votes. */
+  readonly needed: number;
+}
+
+export interface VotersParts {
+  /** The name of this node. */
+  readonly name: string;
+  /** The names of all voters. */
+  readonly voters: readonly string[];
+  members(): readonly MemberDigest[];
+  /** Whether this node abstains. */
+  isRecovering(): boolean;
+  canWrite(): boolean;
+  /** Whether any group has ever had an owner. Otherwise voters need not watch each other. */
+  isUsed(): boolean;
+  readonly clock: Pick<Clock, 'monotonicMs'>;
+  readonly ask: AskVoter;
+  readonly onResponse: (voter: string, response: VoteResponse) => void;
+}
+
+/** How long a response to a request can be useful. */
+const timeoutMs = 2_000;
+/** Time between two questions to a voter that has not voted since its start, for example because its release has no work queues. */
+const probeMs = 10_000;
+/** The same for a voter that abstains or is in doubt, which usually ends within a second. */
+const doubtProbeMs = 200;
+/** The same between voters in a healthy cluster, if they have no claims to ask about. */
+const watchMs = 1_000;
+
+/** Calls the other voters, and knows which of them can own groups. Owners are always voters, so their number is limited. */
+export class Voters {
+  readonly #parts: VotersParts;
+  /** For each voter that has voted, the start of its process: the next one may run another release. */
+  readonly #capable = new Map<string, number>();
+  /** The same for voters whose release has no work queues. */
+  readonly #incapable = new Map<string, number>();
+  /** Voters whose last response said that they abstain. */
+  readonly #recovering = new Set<string>();
+  readonly #fitness: VoterFitness;
+  /** When the process of a voter was last asked. */
+  readonly #asked = new Map<string, { readonly bootEpoch: number; readonly atMs: number }>();
+  /** Voters of which a request has ended, in whatever way. */
+  readonly #tried = new Set<string>();
+  /** Voters that are about to stop, with the start of their processes. */
+  readonly #leaving = new Map<string, number>();
+
+  constructor(parts: VotersParts) {
+    this.#parts = parts;
+    this.#fitness = new VoterFitness(parts.name, parts.voters);
+  }
+
+  /** The other voters that are members. */
+  others(): readonly MemberDigest[] {
+    const { name, voters } = this.#parts;
+    return this.#parts.members().filter((member) => member.name !== name && voters.includes(member.name));
+  }
+
+  ask(names: readonly string[], request: VoteRequest): void {
+    for (const voter of this.others()) if (names.includes(voter.name)) this.#ask(voter, request);
+  }
+
+  /** The voters that run and can own groups, this node included if it is one. Asks those of which that is not known. */
+  available(): readonly string[] {
+    const { name, voters } = this.#parts;
+    const isCapable = (voter: MemberDigest): boolean => this.#capable.get(voter.name) === voter.bootEpoch;
+    const running = this.others().filter(
+      (voter) => voter.state === 'alive' && this.#leaving.get(voter.name) !== voter.bootEpoch,
+    );
+    const isVoter = voters.includes(name);
+    for (const voter of running) {
+      if (!isCapable(voter)) this.#probe(voter, probeMs);
+      else if (this.#abstains(voter.name) || this.#fitness.isInDoubt(voter.name)) this.#probe(voter, doubtProbeMs);
+      else if (isVoter && this.#parts.isUsed()) this.#probe(voter, watchMs);
+    }
+    const capable = running.filter(isCapable).map((voter) => voter.name);
+    return this.#fitness.fitAmong([...(isVoter ? [name] : []), ...capable].sort(), this.doubts());
+  }
+
+  /** Asks all running voters now. One of a release without work queues has nothing that matters. */
+  async survey(): Promise<Survey> {
+    const { name, voters, ask } = this.#parts;
+    const running = this.others().filter(({ state }) => state === 'alive' || state === 'suspect');
+    const responses = await Promise.allSettled(
+      running.map((voter) => ask(voter, { requestId: 0, claims: [] }, timeoutMs)),
+    );
+    const votes = responses.flatMap((response) => (response.status === 'fulfilled' ? [response.value] : []));
+    const vectors = votes.filter((vote) => vote?.isRecovering !== true).map((vote) => vote?.vector ?? new Map());
+    const ownVotes = voters.includes(name) && !this.#abstains(name) ? 1 : 0;
+    return { vectors, needed: majorityOf(voters.length) - ownVotes };
+  }
+
+  /** Whether each running voter has responded or failed to. Until then, `available` lacks voters only because this node has just started. */
+  get hasTriedAll(): boolean {
+    return this.others().every(({ name, state }) => state !== 'alive' || this.#tried.has(name));
+  }
+
+  /** The voters that this node considers unfit to own groups. */
+  doubts(): Doubts {
+    const { name, voters, canWrite, clock } = this.#parts;
+    // Votes use HTTP, and may continue while a firewall keeps out the messages of the others.
+    const dead = this.others().filter(({ state }) => state === 'dead');
+    const hearsMajority = voters.length - dead.length >= majorityOf(voters.length);
+    // While the list changes, other nodes can still have this one in theirs.
+    return this.#fitness.ownDoubts(voters.includes(name) && canWrite() && hearsMajority, clock.monotonicMs());
+  }
+
+  /** A voter that is about to stop should own nothing any more. */
+  noteLeaving(name: string, bootEpoch: number): void {
+    if (this.#parts.voters.includes(name)) this.#leaving.set(name, bootEpoch);
+  }
+
+  /** Says why too few voters are available, for operators. */
+  explainMissing(available: readonly string[]): string {
+    const { voters } = this.#parts;
+    const missing = voters.filter((voter) => !available.includes(voter));
+    const isOld = (voter: string): boolean =>
+      this.others().some(({ name, bootEpoch }) => name === voter && this.#incapable.get(name) === bootEpoch);
+    const old = missing.filter(isOld);
+    const needed = `Of the voters ${voters.join(', ')}, ${majorityOf(voters.length)} have to run`;
+    if (old.length > 0) return `${needed} a release with work queues; ${old.join(', ')} run an earlier one.`;
+    const abstaining = available
+      .filter((voter) => this.#abstains(voter))
+      .map((voter) => `; ${voter} may have lost data and abstains until it has that of the others`);
+    return `${needed}${[...missing.map((voter) => `; ${this.#explain(voter)}`), ...abstaining].join('')}.`;
+  }
+
+  /** Whether enough of the available voters vote. */
+  isMajority(available: readonly string[]): boolean {
+    return available.filter((voter) => !this.#abstains(voter)).length >= majorityOf(this.#parts.voters.length);
+  }
+
+  #explain(voter: string): string {
+    if (voter !== this.#parts.name) {
+      return this.#fitness.doubtsItself(voter)
+        ? `${voter} cannot write to its disk or reach the others, or is not in its own list of voters`
+        : `${voter} cannot be reached`;
+    }
+    return this.#parts.canWrite() ? `${voter} is cut off from the others` : `${voter} cannot write to its disk`;
+  }
+
+  #abstains(voter: string): boolean {
+    return voter === this.#parts.name ? this.#parts.isRecovering() : this.#recovering.has(voter);
+  }
+
+  #probe(voter: MemberDigest, everyMs: number): void {
+    const last = this.#asked.get(voter.name);
+    if (last?.bootEpoch === voter.bootEpoch && this.#parts.clock.monotonicMs() < last.atMs + everyMs) return;
+    this.#ask(voter, { requestId: 0, claims: [] });
+  }
+
+  #ask(voter: MemberDigest, request: VoteRequest): void {
+    const { clock } = this.#parts;
+    this.#asked.set(voter.name, { bootEpoch: voter.bootEpoch, atMs: clock.monotonicMs() });
+    this.#parts.ask(voter, request, timeoutMs).then(
+      (response) => {
+        this.#tried.add(voter.name);
+        if (response === undefined) {
+          this.#incapable.set(voter.name, voter.bootEpoch);
+          return;
+        }
+        this.#capable.set(voter.name, voter.bootEpoch);
+        this.#fitness.responded(voter.name, response.doubts);
+        if (response.isRecovering) this.#recovering.add(voter.name);
+        else this.#recovering.delete(voter.name);
+        this.#parts.onResponse(voter.name, response);
+      },
+      // No response is no vote.
+      () => {
+        this.#tried.add(voter.name);
+        this.#asked.delete(voter.name);
+        this.#fitness.failed(voter.name, clock.monotonicMs());
+      },
+    );
+  }
+}

@@ -1,0 +1,319 @@
+import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
+import { definedOnly } from '@grapevine/shared/cluster-client/defined-only.ts';
+import type { Message } from '@grapevine/shared/contracts/message.ts';
+import type {
+  ExtendResponse,
+  GroupList,
+  GroupReport,
+  GroupSettings,
+  Job,
+  LeaseResponse,
+  ListPart,
+  ReplayRequest,
+  SettleRequest,
+  SettleResponse,
+} from '@grapevine/shared/contracts/queue-api.ts';
+import { deadLetterTopic, jobKeyOf, runHeader } from '@grapevine/shared/contracts/queue-headers.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { backoffMs } from '@grapevine/shared/resilience/backoff.ts';
+import type { ClosedLogs } from '../../replication/closed-logs/closed-logs.ts';
+import type { KeyValueReader } from '../../storage/store/key-value.ts';
+import { messageJson } from '../../storage/views/message-json.ts';
+import type { CompleteEntry } from '../../storage/views/stored-entry.ts';
+import type { Delivery, Outcome } from '../core/events.ts';
+import { preferredOwner, slotOf } from '../core/slots.ts';
+import { isGone } from './gone-messages.ts';
+import { GroupReports } from './group-reports.ts';
+import { type Found, JobMessages, type JobMessagesParts } from './job-messages.ts';
+import type { QueueDriver, QueueNode, QueueRequest, QueueResponse } from './queue-driver.ts';
+import type { GroupFilter, LeaseWait, QueueService } from './queue-service.ts';
+import { fencingToken, parseReceipt, receiptText } from './receipts.ts';
+import { SettlementBatches } from './settlement-batches.ts';
+import type { Vote, VoteQuestion } from './voters.ts';
+
+export interface WorkerRequestsParts extends JobMessagesParts {
+  readonly driver: QueueDriver;
+  readonly node: Pick<QueueNode, 'bodies' | 'members' | 'suspect'>;
+  readonly closedLogs: Pick<ClosedLogs, 'summarise'>;
+  /** Everything that is flushed. */
+  readonly store: KeyValueReader;
+}
+
+/** How long a request waits for an owner at least. The first owner of a group needs some milliseconds. */
+const ownerWaitMs = 2_000;
+/**
+ * Time between two attempts of a request that found no owner, at first and at most: the first owner of a group needs some milliseconds, a
+ * new one seconds.
+ */
+const firstRetryMs = 5;
+const retryMs = 100;
+/** How long a response waits until enough voters have its records. BFFs wait for 10 s. */
+const confirmationMs = 8_000;
+
+type Refused = Extract<QueueResponse, { type: 'refused' }>;
+
+/** Serves the requests of workers at this node. */
+export class WorkerRequests implements QueueService {
+  readonly #parts: WorkerRequestsParts;
+  readonly #reports: GroupReports;
+  readonly #messages: JobMessages;
+  readonly #stop = new AbortController();
+  readonly #settlements = new SettlementBatches(async (group, settlements) => {
+    const response = await this.#confirmed({ type: 'settle', group, settlements });
+    return response.type === 'settled' ? response.results : [];
+  });
+
+  constructor(parts: WorkerRequestsParts) {
+    this.#parts = parts;
+    this.#reports = new GroupReports(parts);
+    this.#messages = new JobMessages(parts);
+  }
+
+  get isAboutToVote(): boolean {
+    return this.#parts.driver.isAboutToVote;
+  }
+
+  async topicsOf(group: string, ifNew?: readonly string[]): Promise<readonly string[]> {
+    const { driver } = this.#parts;
+    const deadlineMs = performance.now() + ownerWaitMs;
+    // A node that has just started still reads the records of the queues.
+    while (!driver.hasStarted && performance.now() < deadlineMs) await pause(retryMs);
+    const state = driver.queues.state(group);
+    const exists = state?.isNew === false;
+    // The owner may have confirmed a definition that has not arrived here. Without it, the caller would be refused for the wrong topics.
+    const owner = exists ? undefined : this.#otherOwner(driver.queues.ownerOf(group));
+    if (owner !== undefined && driver.hasQuorum) throw notOwner(group, owner);
+    return (exists ? undefined : ifNew) ?? state?.rules.topics ?? [group];
+  }
+
+  async lease(group: string, { count, waitMs, signal, call }: LeaseWait): Promise<LeaseResponse> {
+    const deadlineMs = performance.now() + waitMs;
+    const leftMs = (): number => Math.max(0, deadlineMs - performance.now());
+    const signals = [signal, this.#stop.signal];
+    for (;;) {
+      const timeoutMs = (): number => (this.#parts.driver.isWorthWaiting(group) ? leftMs() : 0);
+      const request = (): QueueRequest => ({ type: 'lease', group, count, timeoutMs: timeoutMs(), call });
+      const response = await this.#request(request, waitMs, signals);
+      const deliveries = response.type === 'leased' ? response.deliveries : [];
+      const topics = this.#parts.driver.queues.state(group)?.rules.topics ?? [];
+      const stored = await this.#messages.read(topics, deliveries);
+      const fitting = signal.aborted ? 0 : stored.length;
+      this.#release(group, deliveries.slice(fitting));
+      const jobs = deliveries
+        .slice(0, fitting)
+        .map((delivery, i) => this.#jobOf(group, delivery, stored[i]))
+        .filter((job) => job !== undefined);
+      if (jobs.length > 0 || leftMs() === 0 || signals.some(({ aborted }) => aborted)) return { jobs };
+      // Thousands in a row may be unreadable.
+      await nextTurn();
+    }
+  }
+
+  async settle(group: string, { settlements }: SettleRequest): Promise<SettleResponse> {
+    const parsed = settlements.map((one) => ({ receipt: parseReceipt(one.receipt), outcome: outcomeOf(one) }));
+    return { results: await this.#settlements.settle(group, parsed) };
+  }
+
+  async extend(group: string, receipts: readonly string[]): Promise<ExtendResponse> {
+    const response = await this.#confirmed({ type: 'extend', group, receipts: receipts.map(parseReceipt) });
+    return { leaseMs: response.type === 'extended' ? [...response.leaseMs] : [] };
+  }
+
+  async abandon(group: string, calls: readonly string[]): Promise<void> {
+    await this.#confirmed({ type: 'abandon', group, calls });
+  }
+
+  async define(group: string, { topics, skipBeforeMs, ...rules }: GroupSettings): Promise<void> {
+    const dead = deadLetterTopic(group);
+    if (topics?.includes(dead) === true) {
+      throw new GrapevineError('INVALID_ARGUMENT', `topics: a group cannot read its own dead letters, ${dead}.`);
+    }
+    const given = topics === undefined ? rules : { ...rules, topics: [...new Set(topics)].sort() };
+    // Settings that were left out would replace others.
+    await this.#confirmed({ type: 'define', group, rules: definedOnly(given), skipBeforeMs });
+  }
+
+  async remove(group: string): Promise<void> {
+    await this.#confirmed({ type: 'remove', group });
+  }
+
+  async replay(group: string, { fromMs }: ReplayRequest): Promise<void> {
+    await this.#confirmed({ type: 'replay', group, fromMs });
+  }
+
+  async inspect(group: string, part: ListPart): Promise<GroupReport> {
+    // An empty request changes nothing, but finds the owner.
+    await this.#confirmed({ type: 'extend', group, receipts: [] });
+    const { driver } = this.#parts;
+    // Otherwise every message would seem to wait for a worker.
+    if (!driver.hasQuorum || !driver.isWorthWaiting(group)) throw noQuorum(driver);
+    return this.#reports.report(group, part);
+  }
+
+  list(part: ListPart, isVisible: GroupFilter): Promise<GroupList> {
+    return this.#reports.list(part, isVisible);
+  }
+
+  vote(request: VoteQuestion): Vote {
+    const { driver, closedLogs } = this.#parts;
+    const vote = driver.vote(request);
+    return { ...vote, vector: closedLogs.summarise(vote.vector) };
+  }
+
+  endWaits(): void {
+    this.#stop.abort();
+  }
+
+  /** The worker has disconnected meanwhile, or its response has no room for these jobs. They go to the next request. */
+  #release(group: string, deliveries: readonly Delivery[]): void {
+    if (deliveries.length === 0) return;
+    const settlements = deliveries.map((receipt) => ({ receipt, outcome: { kind: 'release' } }) as const);
+    void this.#parts.driver.request({ type: 'settle', group, settlements });
+  }
+
+  /** Like `#request`, for requests that are complete once a majority of the voters has their records. */
+  #confirmed(request: QueueRequest): Promise<QueueResponse> {
+    const { promise, resolve, reject } = Promise.withResolvers<QueueResponse>();
+    const { driver } = this.#parts;
+    let waitedMs = 0;
+    const timer = setInterval(() => {
+      waitedMs += ownerWaitMs;
+      // If this node is cut off, the worker should go to the next owner.
+      const isCutOff = driver.hasStarted && !driver.isWorthWaiting(request.group);
+      if (waitedMs < confirmationMs && !isCutOff) return;
+      clearInterval(timer);
+      reject(notConfirmed());
+    }, ownerWaitMs).unref();
+    void this.#request(() => request, 0, [])
+      .then(resolve, reject)
+      .then(() => clearInterval(timer));
+    return promise;
+  }
+
+  /** Waits while the group has no owner, for `waitMs` or a little longer. */
+  async #request(request: () => QueueRequest, waitMs: number, signals: readonly AbortSignal[]): Promise<QueueResponse> {
+    const startedMs = performance.now();
+    for (let retry = 0; ; retry++) {
+      const attempt = request();
+      const { group } = attempt;
+      this.#requireFirstOwner(group);
+      const response = await this.#parts.driver.request(attempt, ...signals);
+      if (response.type !== 'refused') return response;
+      const error = this.#errorOf(group, response);
+      const patienceMs = error.code === 'UNAVAILABLE' ? Math.max(waitMs, ownerWaitMs) : ownerWaitMs;
+      const isTemporary = error.code === 'UNAVAILABLE' || error.code === 'NO_QUORUM';
+      // The next owner may know of leases for this request. An error makes the BFF abandon them.
+      const mayHaveLeased = attempt.type === 'lease' && response.why === 'not-confirmed';
+      const isEnded = mayHaveLeased || signals.some(({ aborted }) => aborted);
+      if (!isTemporary || isEnded || performance.now() - startedMs >= patienceMs) throw error;
+      const pauseMs = backoffMs({ firstMs: firstRetryMs, maxMs: retryMs }, retry);
+      await pause(pauseMs, undefined, { signal: AbortSignal.any([...signals]) }).catch(() => undefined);
+    }
+  }
+
+  /**
+   * The node that should own a group has to be the first to claim it: if another one did, the group would change its owner immediately, and
+   * its workers would wait for two seconds.
+   */
+  #requireFirstOwner(group: string): void {
+    const { available, nodeName, queues } = this.#parts.driver;
+    const owner = queues.ownerOf(group) === undefined ? preferredOwner(slotOf(group), available) : undefined;
+    if (owner !== undefined && owner !== nodeName) throw notOwner(group, owner);
+  }
+
+  #errorOf(group: string, { why, owner: origin }: Refused): GrapevineError {
+    const { driver } = this.#parts;
+    const retry = { retryAfterSeconds: 1 };
+    switch (why) {
+      case 'too-many':
+        return new GrapevineError('OVERLOADED', `Too many requests are waiting for the group ${group}.`, retry);
+      case 'different-topics':
+        return new GrapevineError(
+          'GROUP_IN_USE',
+          `The group ${group} has other topics or another order, and has workers or has processed or skipped messages.`,
+        );
+      case 'no-group':
+        return new GrapevineError('NO_GROUP', `There is no group ${group}.`);
+      case 'store-failed':
+        return new GrapevineError(
+          'UNAVAILABLE',
+          'The disk of this node refused the records, or a dead letter needs its body from the archive. Repeat the request.',
+          retry,
+        );
+      case 'no-quorum':
+        return noQuorum(driver);
+      case 'not-confirmed':
+        return notConfirmed();
+      case 'not-owner':
+      case 'no-owner': {
+        if (!driver.hasQuorum) return noQuorum(driver);
+        const owner = this.#otherOwner(origin);
+        return owner === undefined ? noOwner(group) : notOwner(group, owner);
+      }
+    }
+  }
+
+  /** Returns the name of the node with the origin of an owner, unless it is this one or not alive. */
+  #otherOwner(origin: string | undefined): string | undefined {
+    const { driver, node } = this.#parts;
+    const name = node.members().find((member) => member.origin === origin && member.state === 'alive')?.name;
+    return name === driver.nodeName ? undefined : name;
+  }
+
+  /** Returns undefined for a message that cannot be delivered: it was erased since, or has to be repaired first. */
+  #jobOf(group: string, delivery: Delivery, stored: Found<CompleteEntry>): Job | undefined {
+    const { token, attempt, runMs, leaseMs } = delivery;
+    const hasEnded =
+      stored === undefined ||
+      (stored !== 'damaged' && runMs !== undefined && isGone(this.#parts, group, delivery, runMs));
+    if (hasEnded || stored === 'damaged') {
+      const outcome: Outcome = { kind: hasEnded ? 'gone' : 'unreadable' };
+      void this.#parts.driver.request({ type: 'settle', group, settlements: [{ receipt: delivery, outcome }] });
+      return undefined;
+    }
+    const message = jobMessage(stored, runMs);
+    const { idempotencyKey } = stored.entry;
+    const job = { message, receipt: receiptText(delivery), fencingToken: fencingToken(token), attempt, leaseMs };
+    return idempotencyKey === undefined ? job : { ...job, idempotencyKey };
+  }
+}
+
+/** The message as its worker gets it. `runMs`: the time of this run, if it is repeated. */
+function jobMessage(stored: CompleteEntry, runMs: number | undefined): Message {
+  const message = messageJson(stored);
+  const key = jobKeyOf(message) ?? null;
+  if (runMs === undefined) return key === message.key ? message : { ...message, key };
+  return { ...message, key, headers: { ...message.headers, [runHeader]: new Date(runMs).toISOString() } };
+}
+
+function outcomeOf(settlement: SettleRequest['settlements'][number]): Outcome {
+  if (settlement.outcome === 'done' || settlement.outcome === 'release') return { kind: settlement.outcome };
+  const { outcome: kind, reason } = settlement;
+  if (kind === 'reject' || settlement.delayMs === undefined) return { kind, reason };
+  return { kind, reason, delayMs: settlement.delayMs };
+}
+
+function notOwner(group: string, owner: string): GrapevineError {
+  const detail = `The node ${owner} delivers the messages of ${group}.`;
+  return new GrapevineError('NOT_OWNER', detail, { extensions: { owner } });
+}
+
+function noOwner(group: string): GrapevineError {
+  return new GrapevineError('UNAVAILABLE', `No node delivers the messages of ${group} yet; one is about to.`, {
+    retryAfterSeconds: 1,
+  });
+}
+
+function notConfirmed(): GrapevineError {
+  const found = 'A majority of the voters has not confirmed this in time.';
+  return new GrapevineError('NO_QUORUM', `${found} It may still happen; repeating the request is harmless.`, {
+    retryAfterSeconds: 1,
+  });
+}
+
+function noQuorum({ nodeName, hasQuorum, missingVoters }: QueueDriver): GrapevineError {
+  const found = `The node ${nodeName} does not reach a majority of the voters.`;
+  return new GrapevineError('NO_QUORUM', hasQuorum ? found : `${found} ${missingVoters}`, {
+    retryAfterSeconds: 1,
+  });
+}

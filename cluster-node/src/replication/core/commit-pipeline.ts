@@ -1,0 +1,130 @@
+import type { CheckedSegment } from '../../storage/store/log-store.ts';
+import type { PlacedPublish, Writer } from './writer.ts';
+
+/**
+ * Maximum number of commits in progress: one is flushed while the next is written. More would only split groups that
+ * could share an fsync.
+ */
+const maxInFlight = 2;
+/**
+ * While a commit is in progress, the next one waits for at least this many bytes. A write costs the processor as much as some 10 KB of messages.
+ */
+const worthwhileBytes = 16 * 1024;
+/** Maximum size of a commit. It limits how long a small publish waits behind a large one. */
+const maxCommitBytes = 4 * 1024 * 1024;
+
+interface PendingCommit {
+  readonly commitId: number;
+  readonly segments: readonly CheckedSegment[];
+  readonly placed: readonly PlacedPublish[];
+}
+
+/** Combines segments from peers and from this node's writer into commits, and keeps their order. */
+export class CommitPipeline {
+  readonly #writer: Writer;
+  readonly #ownOrigin: string;
+  #staged: CheckedSegment[] = [];
+  #stagedBytes = 0;
+  #inFlight: PendingCommit[] = [];
+  #nextCommitId = 1;
+
+  constructor(writer: Writer, ownOrigin: string) {
+    this.#writer = writer;
+    this.#ownOrigin = ownOrigin;
+  }
+
+  /** Adds verified segments from peers to the next commit. */
+  stage(segments: readonly CheckedSegment[]): void {
+    this.#staged.push(...segments);
+    this.#stagedBytes += bytesOf(segments);
+  }
+
+  /** Drops segments of `origin` that are not part of a commit yet. */
+  drop(origin: string): void {
+    this.#staged = this.#staged.filter(({ segment }) => segment.origin !== origin);
+    this.#stagedBytes = bytesOf(this.#staged);
+  }
+
+  /** Whether segments from peers are not flushed yet. A pull request would ask for them again. */
+  get receiving(): boolean {
+    return (
+      this.#staged.length > 0 || this.#inFlight.some(({ segments }) => segments.some((one) => this.#isForeign(one)))
+    );
+  }
+
+  /** Bytes of segments from peers that are not part of a commit yet. */
+  get stagedBytes(): number {
+    return this.#stagedBytes;
+  }
+
+  get idle(): boolean {
+    return this.#staged.length === 0 && this.#inFlight.length === 0;
+  }
+
+  /**
+   * Returns the next commit. Returns undefined if there is nothing to commit or enough commits are in progress.
+   * Segments of this node's own log are included only if it `mayWrite`.
+   */
+  next(wallMs: number, mayWrite: boolean): { commitId: number; segments: readonly CheckedSegment[] } | undefined {
+    if (this.#inFlight.length >= maxInFlight || this.#mayGrow()) return undefined;
+    if (this.#staged.length === 0 && this.#writer.queueBytes === 0) return undefined;
+    const foreign = this.#takeStaged();
+    const { segments: own, placed } = mayWrite ? this.#writer.write(wallMs, maxCommitBytes) : nothingWritten;
+    const segments = [...foreign, ...own];
+    if (segments.length === 0) return undefined;
+    const commit = { commitId: this.#nextCommitId++, segments, placed };
+    this.#inFlight.push(commit);
+    return commit;
+  }
+
+  /** Removes and returns the oldest commit, which has been flushed. */
+  committed(commitId: number): PendingCommit {
+    const [first, ...rest] = this.#inFlight;
+    if (first?.commitId !== commitId)
+      throw new RangeError(`Expected the outcome of commit ${first?.commitId}, found ${commitId}.`);
+    this.#inFlight = rest;
+    return first;
+  }
+
+  /**
+   * Drops all commits after one has failed, because later ones build on it. Returns the tickets of the lost publishes,
+   * none of which has been acknowledged.
+   */
+  failed(): number[] {
+    const placed = this.#inFlight.flatMap(({ placed }) => placed);
+    const lost = [...placed.map(({ ticket }) => ticket), ...this.#writer.drain()];
+    this.#staged = [];
+    this.#stagedBytes = 0;
+    this.#inFlight = [];
+    return lost;
+  }
+
+  /** Whether a commit is in progress. Commits that were dropped after a failure are not. */
+  awaits(commitId: number): boolean {
+    return this.#inFlight.some((one) => one.commitId === commitId);
+  }
+
+  /** Whether to let the next commit collect more until the current one ends. */
+  #mayGrow(): boolean {
+    return this.#inFlight.length > 0 && this.#stagedBytes + this.#writer.queueBytes < worthwhileBytes;
+  }
+
+  #isForeign({ segment }: CheckedSegment): boolean {
+    return segment.origin !== this.#ownOrigin;
+  }
+
+  #takeStaged(): CheckedSegment[] {
+    let bytes = 0;
+    let count = 0;
+    while (count < this.#staged.length && bytes < maxCommitBytes)
+      bytes += this.#staged[count++]?.segment.bytes.length ?? 0;
+    this.#stagedBytes -= bytes;
+    return this.#staged.splice(0, count);
+  }
+}
+
+function bytesOf(segments: readonly CheckedSegment[]): number {
+  return segments.reduce((sum, { segment }) => sum + segment.bytes.length, 0);
+}
+
+const nothingWritten: ReturnType<Writer['write']> = { segments: [], placed: [] };

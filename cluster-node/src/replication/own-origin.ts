@@ -1,0 +1,94 @@
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { ignoreInGit } from '@grapevine/shared/files/ignore-in-git.ts';
+import type { HeadSigner, SignedHead } from '@grapevine/shared/log/head.ts';
+import { hlcMs, isFarAhead } from '@grapevine/shared/log/hlc.ts';
+import type { Logger } from 'pino';
+import {
+  databaseIdentity,
+  isCopy,
+  readOriginDatabase,
+  recordOriginDatabase,
+} from '../storage/data-folder/database-identity.ts';
+import { countRetiredKeys, readOrCreateOriginKey, retireOriginKey } from '../storage/data-folder/origin-key.ts';
+import { signerFromKey } from './crypto/ed25519.ts';
+
+/**
+ * Maximum number of origins that one data folder may abandon because of its clock. Each stays in the vectors of all
+ * nodes and in consistency tokens, which have room for 1,024. A clock that keeps jumping must not use them up.
+ */
+const maxAbandonedOrigins = 8;
+
+export interface OwnOrigin {
+  readonly signer: HeadSigner;
+  /** Whether no further origin may be created because of the clock. */
+  readonly keepsOrigin: boolean;
+}
+
+/**
+ * Opens the origin under which a starting node writes. If its log ends far in the future, the clock was wrong at an
+ * earlier start, and every later entry would be dated after the last one. The node then gets a new origin. Throws the
+ * errors of `readOrCreateOriginKey`.
+ */
+export function openOwnOrigin(
+  dataDir: string,
+  {
+    heads,
+    wallMs,
+    logger,
+  }: { readonly heads: readonly SignedHead[]; readonly wallMs: number; readonly logger: Logger },
+): OwnOrigin {
+  const signer = signerFromKey(readOrCreateOriginKey(dataDir));
+  try {
+    ignoreInGit(dataDir, ['/origin.key', '/retired-*.key']);
+  } catch (error) {
+    // A node starts on a full disk too.
+    logger.warn({ err: error }, 'cannot write the .gitignore of the data folder');
+  }
+  const keepsOrigin = countRetiredKeys(dataDir) >= maxAbandonedOrigins;
+  const { origin } = signer;
+  const last = heads.find((head) => head.origin === origin)?.hlc ?? 0n;
+  if (!isFarAhead(last, wallMs)) return { signer, keepsOrigin };
+  const found = { origin, lastMessage: timeOf(hlcMs(last)) };
+  if (keepsOrigin) {
+    logger.error(found, 'messages are dated in the future: the clock was ahead too often for another new origin');
+    return { signer, keepsOrigin };
+  }
+  retireOriginKey(dataDir, origin);
+  logger.error(found, 'the clock of this machine was ahead at an earlier start; continuing with a new origin');
+  return {
+    signer: signerFromKey(readOrCreateOriginKey(dataDir)),
+    keepsOrigin: countRetiredKeys(dataDir) >= maxAbandonedOrigins,
+  };
+}
+
+/**
+ * Retires the origin of a data folder that was copied, such as a restored backup. The original may have written more, and
+ * the peers that have those entries may be down, so continuing its log could fork it (R4). Call it before
+ * `openOwnOrigin`. Throws `DATA_DIR_UNUSABLE`, `DATA_DAMAGED` or `DISK_FULL`.
+ */
+export function retireCopiedOrigin(dataDir: string, logger: Logger): void {
+  const [recorded, identity] = [readOriginDatabase(dataDir), databaseIdentity(dataDir)];
+  if (recorded === identity) return;
+  if (isCopy(recorded, identity)) {
+    const { origin } = signerFromKey(readOrCreateOriginKey(dataDir));
+    retireOriginKey(dataDir, origin);
+    logger.warn({ origin }, 'the database is a copy; continuing with a new origin');
+  }
+  try {
+    recordOriginDatabase(dataDir, identity);
+  } catch (error) {
+    // Serving reads matters more than the record, which the next start writes.
+    if (!(error instanceof GrapevineError) || error.code !== 'DISK_FULL') throw error;
+  }
+}
+
+/** Describes why a running node needs a new origin: its log ends at `lastMs`, far ahead of the clock. */
+export function clockSetBack(lastMs: number): string {
+  return `the clock of this machine was set back, to before the last message of its log at ${timeOf(lastMs)}`;
+}
+
+/** Returns the time in ISO 8601, or in milliseconds if no date can represent it. */
+function timeOf(ms: number): string {
+  const date = new Date(ms);
+  return Number.isNaN(date.getTime()) ? `${ms} ms` : date.toISOString();
+}

@@ -1,0 +1,188 @@
+import { jsonOrUndefined } from '@grapevine/shared/cluster-client/json-call.ts';
+import { decodeToken, encodeToken, type Vector } from '@grapevine/shared/contracts/consistency-token.ts';
+import { type EncodedRequest, encodeRequest } from '@grapevine/shared/contracts/encode-request.ts';
+import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
+import type { HeadsResponse, Member } from '@grapevine/shared/contracts/node-api.ts';
+import { operations, type RequestOf, type ResponseOf } from '@grapevine/shared/contracts/operations.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { errorFromProblem } from '@grapevine/shared/errors/problem.ts';
+import { connectionError } from '@grapevine/shared/http/connection-error.ts';
+import type { PeerFetch } from '@grapevine/shared/http-client/peer-fetch.ts';
+import type { StreamedResponse } from '@grapevine/shared/http-client/streamed-call.ts';
+import type { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
+import type { Scope } from '@grapevine/shared/identity/scopes.ts';
+import { DecodeError } from '@grapevine/shared/log/decode-error.ts';
+import { hashAt, hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
+import type { PeerTree } from '../../integrity/forks/find-fork.ts';
+import type { Vote, VoteQuestion } from '../../queues/driver/voters.ts';
+import { FrameDecoder } from '../wire/segment-frames.ts';
+
+/** Maximum size of a JSON response, in bytes. The heads of 1,024 origins take less than 512 KiB. */
+const maxResponseBytes = 1024 * 1024;
+
+/** Selects segments of a peer. */
+export interface SegmentsRequest {
+  /** What this node already has, for at most 1,024 origins. */
+  readonly since: Vector;
+  /** Only segments of these origins, at most 1,024. All origins if absent. */
+  readonly origins?: readonly string[];
+  /** The response ends with the segment that reaches this number of bytes. 1 returns a single segment. */
+  readonly limitBytes?: number;
+}
+
+/** Identity and transport for requests to other nodes. */
+export interface PeerAccess {
+  /** Signs identities for the audience `node`. */
+  readonly signer: IdentitySigner;
+  /** The subject of this node's requests. */
+  readonly subject: string;
+  readonly fetch: PeerFetch;
+}
+
+/** The operations with a JSON response that nodes call. */
+type PeerOperation = 'heads' | 'root' | 'originRoot' | 'subtree' | 'proveConsistency' | 'vote';
+
+/** Sends requests to another node's HTTP API. `signal` limits the time for all of them together. */
+export class PeerClient {
+  readonly #peer: Pick<Member, 'name' | 'http'>;
+  readonly #access: PeerAccess;
+  readonly #signal: AbortSignal;
+
+  constructor(peer: Pick<Member, 'name' | 'http'>, access: PeerAccess, signal: AbortSignal) {
+    this.#peer = peer;
+    this.#access = access;
+    this.#signal = signal;
+  }
+
+  /**
+   * Returns the peer's heads, with unverified signatures. Throws `UNAVAILABLE` or `UPSTREAM_FAILED` with the name of
+   * the peer.
+   */
+  async heads(): Promise<HeadsResponse> {
+    const heads = await this.#call('heads', {});
+    if (heads === undefined) throw this.#failed('returned no heads');
+    return heads;
+  }
+
+  /** Returns the root, in hex, of the first `size` entries of `origin`. Returns undefined if the peer has fewer. */
+  async rootAt(origin: string, size: number): Promise<string | undefined> {
+    const body = await this.#call('originRoot', { id: origin, size });
+    return body?.root;
+  }
+
+  /** Returns the root over all logs of the peer. */
+  async root(): Promise<string> {
+    const body = await this.#call('root', {});
+    if (body === undefined) throw this.#failed('returned no root');
+    return body.root;
+  }
+
+  /**
+   * Returns the peer's unverified tree of `origin`. Its methods throw `UPSTREAM_FAILED` if the peer has fewer entries.
+   */
+  treeOf(origin: string): PeerTree {
+    const require = async <Name extends PeerOperation>(name: Name, request: RequestOf<Name>) => {
+      const body = await this.#call(name, request);
+      if (body === undefined) throw this.#failed(`has fewer entries of origin ${origin} than its head claims`);
+      return body;
+    };
+    return {
+      peaks: async (size) => {
+        const { peaks = '' } = await require('originRoot', { id: origin, size, peaks: true });
+        return hashesIn(peaks);
+      },
+      below: async ({ level, index }, depth) => {
+        const body = await require('subtree', { id: origin, level, index, depth });
+        if (!('below' in body)) throw this.#failed('returned one hash instead of those below it');
+        return Uint8Array.fromBase64(body.below, { alphabet: 'base64url' });
+      },
+      consistency: async (from, to) => {
+        const body = await require('proveConsistency', { id: origin, from, to });
+        return body.path.map((hash) => Uint8Array.fromHex(hash));
+      },
+    };
+  }
+
+  /**
+   * Returns the peer's segments that `since` does not cover, in order for each origin, as they arrive. They are not
+   * verified. A slow reader slows down the peer. Throws `UNAVAILABLE` or `UPSTREAM_FAILED` with the name of the peer,
+   * also after some segments.
+   */
+  async *segments({ since, origins, limitBytes }: SegmentsRequest): AsyncGenerator<readonly Uint8Array[], void> {
+    const request = encodeRequest('segments', { since: encodeToken(since), origins, limitBytes });
+    const response = await this.#request(request, ['cluster:read', 'messages:read']);
+    if (response.status !== 200)
+      throw this.#refused(operations.segments.path, response.status, await this.#bodyOf(response));
+    const frames = new FrameDecoder();
+    try {
+      for await (const bytes of response.body) yield frames.push(bytes);
+      frames.end();
+    } catch (error) {
+      throw error instanceof DecodeError
+        ? this.#failed(`sent invalid segments: ${error.message}`)
+        : this.#unreachable(error);
+    }
+  }
+
+  /** Returns the peer's vote on claims to groups. Returns undefined if its work queues are off. */
+  async vote(request: VoteQuestion): Promise<Vote | undefined> {
+    const body = await this.#call('vote', { ...request, claims: [...request.claims] });
+    return body && { ...body, vector: decodeToken(body.vector) };
+  }
+
+  /** Returns undefined if the status is 404. */
+  async #call<Name extends PeerOperation>(name: Name, input: RequestOf<Name>): Promise<ResponseOf<Name> | undefined> {
+    const request = encodeRequest(name, input);
+    const response = await this.#request(request, ['cluster:read']);
+    const body = await this.#bodyOf(response);
+    if (response.status === 404) return undefined;
+    const parsed = operations[name].response.safeParse(body);
+    if (response.status === 200 && parsed.success) return parsed.data as ResponseOf<Name>;
+    throw this.#refused(request.path, response.status, body);
+  }
+
+  async #request({ path, ...request }: EncodedRequest, scopes: readonly Scope[]): Promise<StreamedResponse> {
+    const { signer, subject, fetch } = this.#access;
+    const headers = { [identityHeader]: signer.sign({ subject, scopes }), 'content-type': 'application/json' };
+    try {
+      return await fetch(new URL(path, this.#peer.http), { ...request, headers, signal: this.#signal });
+    } catch (error) {
+      throw this.#unreachable(error);
+    }
+  }
+
+  async #bodyOf(response: StreamedResponse): Promise<unknown> {
+    try {
+      return jsonOrUndefined(await response.text(maxResponseBytes));
+    } catch (error) {
+      throw this.#unreachable(error);
+    }
+  }
+
+  #unreachable(error: unknown): GrapevineError {
+    const reason = error instanceof Error ? connectionError(error).message : String(error);
+    return new GrapevineError(
+      'UNAVAILABLE',
+      `The request to node ${this.#peer.name} at ${this.#peer.http} failed: ${reason}.`,
+      { retryAfterSeconds: 1, cause: error },
+    );
+  }
+
+  #refused(path: string, status: number, body: unknown): GrapevineError {
+    const problem = errorFromProblem(body);
+    return this.#failed(
+      problem === undefined
+        ? `responded to ${path} with status ${status} and an invalid body`
+        : `rejected ${path}: ${problem.message}`,
+    );
+  }
+
+  #failed(what: string): GrapevineError {
+    return new GrapevineError('UPSTREAM_FAILED', `Node ${this.#peer.name} at ${this.#peer.http} ${what}.`);
+  }
+}
+
+function hashesIn(text: string): Uint8Array[] {
+  const bytes = Uint8Array.fromBase64(text, { alphabet: 'base64url' });
+  return Array.from({ length: Math.floor(bytes.length / hashLength) }, (_, i) => hashAt(bytes, i));
+}

@@ -1,0 +1,80 @@
+/** Tests over real sockets with a peer that has the cluster's key, but sends segments that no origin wrote. */
+
+import assert from 'node:assert/strict';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import test, { type TestContext } from 'node:test';
+import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
+import type { RepairReport } from '@grapevine/shared/contracts/repair.ts';
+import { headBytes } from '@grapevine/shared/log/head.ts';
+import { SeededRandom } from '@grapevine/shared/ports/random.ts';
+import { MemoryNode } from '@grapevine/test/fixtures/memory-node.ts';
+import { peerAccess } from '@grapevine/test/fixtures/node-http.ts';
+import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
+import { createRepairs } from '../../integrity/damage/scrubber.fixture.ts';
+import { seqKey } from '../../storage/store/keys.ts';
+import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
+import { nodeTreeHash } from '../crypto/node-tree-hash.ts';
+import { encodeSegment } from '../wire/segment.ts';
+import { encodeFrames } from '../wire/segment-frames.ts';
+import { peerSegments } from './peer-segments.ts';
+
+const log = new OriginLog('alice');
+const { segment: genuine } = log.segment([{}, {}]);
+const later = log.segment([{}]).segment;
+const liar = new OriginLog('mallory');
+
+/** Returns the genuine segment with one altered entry and a matching head, signed by `signer`. */
+function altered(signer: OriginLog): Uint8Array {
+  const other = new OriginLog('alice');
+  const { segment } = other.segment([{}, { body: 'another story' }]);
+  const { publicKey, sign } = signer.signer;
+  return encodeSegment({ ...segment, head: { ...segment.head, publicKey, signature: sign(headBytes(segment.head)) } });
+}
+
+const forgeries: Record<string, () => Uint8Array> = {
+  'an altered entry, signed again with another key': () => altered(liar),
+  'an altered entry, signed by its origin too': () => altered(log),
+  'a valid signature on the wrong root': () => {
+    const head = { ...genuine.head, root: later.head.root };
+    return encodeSegment({ ...genuine, head: { ...head, signature: log.signer.sign(headBytes(head)) } });
+  },
+  'a head without a signature': () =>
+    encodeSegment({ ...genuine, head: { ...genuine.head, signature: new Uint8Array(64) } }),
+};
+
+/** Makes a node that lost the first segment repair itself from a peer that responds with `bytes`. */
+async function repairFrom(t: TestContext, bytes: Uint8Array) {
+  const store = await MemoryLogStore.open(nodeTreeHash);
+  const writer = new OriginLog('alice');
+  await store.log.commit([writer.segment([{}, {}])]);
+  await store.log.commit([writer.segment([{}])]);
+  const key = seqKey(log.id, 0);
+  await store.disk.write([{ table: 'segments', key, value: undefined }]);
+  const server = createServer((request, response) => {
+    assert.ok(request.headers[identityHeader] !== undefined);
+    response.end(encodeFrames([bytes]));
+  });
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  t.after(() => server.close().closeAllConnections());
+  const peer = new MemoryNode('node-2');
+  peer.http = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const source = peerSegments({ peers: () => [peer.member()], access: peerAccess, random: new SeededRandom(1) });
+  const report: RepairReport = await createRepairs(store.log, source).repair({ dryRun: false });
+  return { report, stored: store.disk.get('segments', key) };
+}
+
+for (const [what, forge] of Object.entries(forgeries)) {
+  test(`${what} is rejected and not stored`, async (t) => {
+    const { report, stored } = await repairFrom(t, forge());
+    const [damaged] = report.origins;
+    assert.deepEqual([damaged?.state, damaged?.damaged, damaged?.mended], ['damaged', 1, 0]);
+    assert.match(damaged?.left[0]?.why ?? '', /^Node node-2 sent an invalid segment: /);
+    assert.equal(stored, undefined);
+  });
+}
+
+test('accepts what the origin wrote', async (t) => {
+  const { report, stored } = await repairFrom(t, genuine.bytes);
+  assert.deepEqual([report.origins[0]?.state, stored], ['mended', genuine.bytes]);
+});

@@ -1,0 +1,45 @@
+import type { Member, MemberState } from '@grapevine/shared/contracts/node-api.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import type { Random } from '@grapevine/shared/ports/random.ts';
+import type { CopySource } from '../../integrity/damage/repairer.ts';
+import { type PeerAccess, PeerClient } from './peer-client.ts';
+
+/** Time limit for one segment from one peer, in milliseconds. A segment has at most about 1 MiB. */
+const deadlineMs = 10_000;
+/** Maximum number of peers that are asked for one segment before a pause. */
+const maxPeers = 8;
+
+export interface PeerSegmentsOptions {
+  /** The other members. Those that are dead or have left are skipped unless a request names one. */
+  readonly peers: () => readonly Member[];
+  readonly access: PeerAccess;
+  readonly random: Random;
+}
+
+/** Returns single segments from peers, in random order. */
+export function peerSegments({ peers, access, random }: PeerSegmentsOptions): CopySource {
+  return async function* (origin, seq, from) {
+    const rest = peers().filter(({ name, state }) => (from === undefined ? isReachable(state) : name === from));
+    for (let asked = 0; asked < maxPeers && rest.length > 0; asked++) {
+      const [peer] = rest.splice(random.below(rest.length), 1);
+      if (peer === undefined) return;
+      let received = 0;
+      try {
+        const client = new PeerClient(peer, access, AbortSignal.timeout(deadlineMs));
+        const request = { since: new Map([[origin, seq]]), origins: [origin], limitBytes: 1 };
+        for await (const segments of client.segments(request)) {
+          received += segments.length;
+          for (const bytes of segments) yield { peer: peer.name, bytes };
+        }
+        if (received === 0) yield { peer: peer.name, refusal: `Node ${peer.name} does not have this segment.` };
+      } catch (error) {
+        if (!(error instanceof GrapevineError)) throw error;
+        yield { peer: peer.name, refusal: error.message };
+      }
+    }
+  };
+}
+
+function isReachable(state: MemberState): boolean {
+  return state === 'alive' || state === 'suspect';
+}

@@ -1,0 +1,38 @@
+import type { Registry } from 'prom-client';
+import { scrapedMetrics } from '../../metrics/scraped-metrics.ts';
+import type { ArchiveReader } from './archive-reader.ts';
+import type { Archiver } from './archiver.ts';
+
+/** Exposes the space that the database uses. */
+export function observeUsedBytes(registry: Registry, usedBytes: () => number): void {
+  const help = 'Bytes of the database that contain data. Its file can be larger.';
+  scrapedMetrics(registry).gauge('grapevine_database_used_bytes', help, usedBytes);
+}
+
+/** Exposes the counters of the archive. Values are read when scraped. */
+export function observeArchive(
+  registry: Registry,
+  { counts: archived }: Pick<Archiver, 'counts'>,
+  { counts: read }: Pick<ArchiveReader, 'counts'>,
+): void {
+  const { counter } = scrapedMetrics(registry);
+  counter('grapevine_archive_stored_objects_total', 'Objects stored in the archive.', () => archived.uploads);
+  counter('grapevine_archive_stored_bytes_total', 'Bytes stored in the archive.', () => archived.uploadedBytes);
+  counter(
+    'grapevine_archive_removed_bytes_total',
+    'Bytes removed from this node because the archive has them.',
+    () => archived.removedBytes,
+  );
+  counter(
+    'grapevine_archive_failures_total',
+    'Reads, and attempts to store or erase bodies, that failed because of the archive.',
+    () => archived.failures + read.failures,
+  );
+  counter('grapevine_archive_fetched_objects_total', 'Objects fetched from the archive for reads.', () => read.objects);
+  counter('grapevine_archive_fetched_bytes_total', 'Bytes fetched from the archive for reads.', () => read.bytes);
+  counter(
+    'grapevine_archive_refused_total',
+    'Bodies from the archive that were missing or did not match their hashes.',
+    () => read.refused,
+  );
+}

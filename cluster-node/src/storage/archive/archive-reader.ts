@@ -1,0 +1,211 @@
+import { decodeEntry } from '@grapevine/shared/log/entry.ts';
+import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
+import type { ArchivedRecord } from '../../replication/wire/archived-record.ts';
+import type { Segment } from '../../replication/wire/segment.ts';
+import { encodeStoredSegment } from '../store/archived-segment.ts';
+import type { KeyValueReader } from '../store/key-value.ts';
+import { segmentAt } from '../store/stored-log.ts';
+import { overheadBytes } from '../views/segment-cache.ts';
+import { type CompleteEntry, isComplete, type StoredEntry } from '../views/stored-entry.ts';
+import type { Archive } from './archive.ts';
+import { archiveFailure, isArchiveFailure } from './archive-failure.ts';
+import { objectNameOf } from './blocks.ts';
+import type { Bodies } from './bodies.ts';
+import { decodeObject, recordIn, type Segments } from './objects.ts';
+
+/** Objects that are fetched at the same time. Each may take 16 MiB of memory. */
+const maxFetches = 4;
+/** Fetches that wait. Beyond that, reads fail at once instead of waiting longer than their callers do. */
+const maxWaiting = 4_096;
+/** Size of the cache in bytes. Readers of a topic need the same objects for several pages. */
+const maxCachedBytes = 32 * 1024 * 1024;
+
+interface Cached {
+  readonly segments: Segments;
+  readonly bytes: number;
+}
+
+export interface ArchiveReaderParts {
+  readonly archive: Pick<Archive, 'get'>;
+  readonly data: KeyValueReader;
+  readonly hash: TreeHash;
+}
+
+/** Reads archived bodies and verifies them against the hashes that stayed on the node. */
+export class ArchiveReader implements Bodies {
+  /** Counts since the start. */
+  readonly counts = { objects: 0, bytes: 0, refused: 0, failures: 0 };
+  readonly #parts: ArchiveReaderParts;
+  /** Least recently used first. */
+  readonly #cached = new Map<string, Cached>();
+  #cachedBytes = 0;
+  readonly #fetches = new Map<string, Promise<Segments>>();
+  readonly #waiting: (() => void)[] = [];
+  #running = 0;
+
+  constructor(parts: ArchiveReaderParts) {
+    this.#parts = parts;
+  }
+
+  async complete(items: readonly StoredEntry[]): Promise<CompleteEntry[]> {
+    const groups = new Map<Segment, StoredEntry[]>();
+    const newest = new Map<string, Segment>();
+    for (const item of items) {
+      if (isComplete(item)) continue;
+      const { origin, seq } = item.entry;
+      // A page often has several messages of one segment.
+      const known = newest.get(origin);
+      const local = known !== undefined && hasEntry(known, seq) ? known : this.#local(origin, seq);
+      if (local === undefined) continue;
+      newest.set(origin, local);
+      const group = groups.get(local);
+      if (group === undefined) groups.set(local, [item]);
+      else group.push(item);
+    }
+    const fetched = await Promise.all(Array.from(groups, ([local, group]) => this.#fetchEntries(local, group)));
+    const found = new Map(fetched.flat().map((item) => [item.id, item]));
+    return items.flatMap((item) => (isComplete(item) ? item : (found.get(item.id) ?? [])));
+  }
+
+  ready(item: StoredEntry): CompleteEntry | undefined {
+    if (isComplete(item)) return item;
+    const local = this.#local(item.entry.origin, item.entry.seq);
+    return local && this.#ifFetched(local, (segments) => this.#entryIn(segments, local, item));
+  }
+
+  /** Returns the bytes of a segment as its origin signed it. If they are not here yet, starts to fetch them and returns undefined. */
+  segment(local: Segment): Uint8Array | undefined {
+    return this.#ifFetched(local, (segments) => this.#restore(segments, local));
+  }
+
+  async fetchSegment(origin: string, seq: number): Promise<boolean> {
+    const local = this.#local(origin, seq);
+    if (local?.records.some(({ kind }) => kind === 'archived') !== true) return false;
+    this.#restore(await this.#segmentsFor(local), local);
+    return true;
+  }
+
+  /** Forgets what was read, because texts in it were erased. */
+  clear(): void {
+    this.#cached.clear();
+    this.#cachedBytes = 0;
+  }
+
+  #local(origin: string, seq: number): Segment | undefined {
+    return segmentAt(this.#parts.data, origin, seq);
+  }
+
+  /** Returns entries of one segment. */
+  async #fetchEntries(local: Segment, items: readonly StoredEntry[]): Promise<CompleteEntry[]> {
+    const segments = await this.#segmentsFor(local);
+    // Some may have been erased meanwhile.
+    const now = this.#local(local.origin, local.firstSeq);
+    const left = items.filter(({ entry: { seq } }) => now?.records[seq - now.firstSeq]?.kind !== 'erased');
+    return left.map((item) => this.#entryIn(segments, local, item));
+  }
+
+  #entryIn(segments: Segments, local: Segment, { id, entry: { seq } }: StoredEntry): CompleteEntry {
+    const bytes = this.#recordIn(segments, local, seq, Uint8Array.fromHex(id));
+    // Without a copy, one short message would keep the whole object in memory.
+    return { id, entry: decodeEntry(new Uint8Array(bytes)) };
+  }
+
+  /** Returns the bytes of a segment as its origin signed it, without what was erased since. */
+  #restore(segments: Segments, local: Segment): Uint8Array {
+    const restored = (record: ArchivedRecord, i: number) => {
+      const bytes = this.#recordIn(segments, local, local.firstSeq + i, record.leafHash);
+      return { kind: 'entry', bytes } as const;
+    };
+    const records = local.records.map((record, i) => (record.kind === 'archived' ? restored(record, i) : record));
+    return encodeStoredSegment({ ...local, records });
+  }
+
+  #recordIn(segments: Segments, local: Segment, seq: number, leafHash: Uint8Array): Uint8Array {
+    const record = recordIn(segments, local, seq, leafHash, this.#parts.hash);
+    if (record !== undefined) return record.bytes;
+    this.counts.refused += 1;
+    // The archive may have a correct copy next time.
+    this.clear();
+    throw archiveFailure(`it lacks entry ${local.origin}/${seq} or has other bytes for it`);
+  }
+
+  /** Returns undefined if the object of a segment is not in memory or cannot be used. The caller tries again later. */
+  #ifFetched<Result>(local: Segment, use: (segments: Segments) => Result): Result | undefined {
+    try {
+      const name = this.#nameOf(local);
+      const cached = this.#cached.get(name);
+      if (cached !== undefined) return use(this.#use(name, cached));
+      this.#fetch(name).catch(() => undefined);
+    } catch (error) {
+      if (!isArchiveFailure(error)) throw error;
+    }
+    return undefined;
+  }
+
+  async #segmentsFor(local: Segment): Promise<Segments> {
+    const name = this.#nameOf(local);
+    const cached = this.#cached.get(name);
+    return cached === undefined ? this.#fetch(name) : this.#use(name, cached);
+  }
+
+  #nameOf(local: Segment): string {
+    const name = objectNameOf(this.#parts.data, local);
+    if (name !== undefined) return name;
+    throw archiveFailure(`a part of the log of ${local.origin} is being repaired`);
+  }
+
+  #use(name: string, cached: Cached): Segments {
+    this.#cached.delete(name);
+    this.#cached.set(name, cached);
+    return cached.segments;
+  }
+
+  #fetch(name: string): Promise<Segments> {
+    const known = this.#fetches.get(name);
+    if (known !== undefined) return known;
+    const fetched = this.#inTurn(() => this.#get(name))
+      .catch((error: unknown) => {
+        this.counts.failures += 1;
+        throw error;
+      })
+      .finally(() => this.#fetches.delete(name));
+    this.#fetches.set(name, fetched);
+    return fetched;
+  }
+
+  async #inTurn<Result>(run: () => Promise<Result>): Promise<Result> {
+    if (this.#running >= maxFetches) {
+      if (this.#waiting.length >= maxWaiting) throw archiveFailure('too many reads are waiting for it');
+      await new Promise<void>((resolve) => this.#waiting.push(resolve));
+    } else this.#running += 1;
+    try {
+      return await run();
+    } finally {
+      const next = this.#waiting.shift();
+      if (next === undefined) this.#running -= 1;
+      else next();
+    }
+  }
+
+  async #get(name: string): Promise<Segments> {
+    const found = await this.#parts.archive.get(name);
+    if (found === undefined) throw archiveFailure(`it has no object ${name}`);
+    this.counts.objects += 1;
+    this.counts.bytes += found.bytes.length;
+    const segments = decodeObject(name, found);
+    let bytes = found.bytes.buffer.byteLength;
+    for (const { records } of segments.values()) bytes += overheadBytes.segment + records.length * overheadBytes.record;
+    this.#cached.set(name, { segments, bytes });
+    this.#cachedBytes += bytes;
+    for (const [oldest, { bytes: size }] of this.#cached) {
+      if (this.#cachedBytes <= maxCachedBytes || this.#cached.size === 1) break;
+      this.#cached.delete(oldest);
+      this.#cachedBytes -= size;
+    }
+    return segments;
+  }
+}
+
+function hasEntry({ firstSeq, head }: Segment, seq: number): boolean {
+  return seq >= firstSeq && seq < head.size;
+}

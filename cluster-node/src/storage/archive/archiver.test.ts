@@ -1,0 +1,247 @@
+import assert from 'node:assert/strict';
+import { describe, test } from 'node:test';
+import { ManualClock } from '@grapevine/shared/ports/clock.ts';
+import { createLogger } from '@grapevine/shared/telemetry/logging.ts';
+import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
+import { checkData } from '../../fsck.ts';
+import { checkArchive } from '../../integrity/fsck/check-archive.ts';
+import { Problems } from '../../integrity/fsck/problems.ts';
+import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';
+import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
+import { Slice } from '../retention/slice.ts';
+import { noWork } from '../retention/unfinished-work.ts';
+import { segmentAt } from '../store/stored-log.ts';
+import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
+import { archiveFailure } from './archive-failure.ts';
+import { ArchiveReader } from './archive-reader.ts';
+import { Archiver } from './archiver.ts';
+import { MemoryArchive } from './memory-archive.fixture.ts';
+
+const checks = { hash: nodeTreeHash, verifier: nodeHeadVerifier };
+
+/** The database always uses far more than it may, so that everything is removed. */
+const alwaysTooMany = () => 1e12;
+
+/** A node with a log of its own, which it can move to `archive`. */
+async function openNode({ archive = new MemoryArchive(), work = noWork, usedBytes = alwaysTooMany } = {}) {
+  const clock = new ManualClock();
+  const { log, disk } = await MemoryLogStore.open(nodeTreeHash);
+  const own = new OriginLog('own');
+  const reader = new ArchiveReader({ archive, data: log.flushed, hash: nodeTreeHash });
+  log.restoreWith((segment) => reader.segment(segment));
+  const archiver = new Archiver({
+    archive,
+    store: log,
+    usedBytes,
+    ownOrigin: own.id,
+    options: { maxDiskBytes: 1 },
+    work,
+    hash: nodeTreeHash,
+    clock,
+    logger: createLogger({ name: 'test', level: 'silent' }),
+    onDamage: (damage) => assert.fail(damage),
+    onErased: () => reader.clear(),
+  });
+  const run = async () => {
+    while (await archiver.step());
+  };
+  return { clock, log, disk, own, reader, archiver, archive, run };
+}
+
+const page = (log) => log.views.page({ topic: 'news', limit: 1_000, direction: 'forward' }).items;
+const problemsOf = (disk) => {
+  const problems = new Problems();
+  checkData(disk, checks, problems);
+  return problems.list();
+};
+const messagesFrom = (first, count) =>
+  Array.from({ length: count }, (_, i) => first + i).map((n) => ({
+    body: `${n} `.repeat(40),
+    key: `k${n % 7}`,
+    idempotencyKey: `i${n}`,
+  }));
+
+/** Commits 600 messages in segments of different sizes, and one large message. */
+async function fill({ log, own }) {
+  const segments = [100, 60, 1, 139, 200, 99].map((count) => own.segment(messagesFrom(own.size, count)));
+  await log.commit([...segments, own.segment([{ body: 'x'.repeat(100_000) }])]);
+  return segments;
+}
+
+describe('archiving', () => {
+  test('moves bodies to the archive, from where reads return the same bytes', async () => {
+    const node = await openNode();
+    const { log, disk, own, reader, archive, run } = node;
+    await fill(node);
+    const before = page(log);
+    const segments = log.segmentsFrom(own.id, 0, 1e9);
+    await run();
+    assert.equal(archive.objects.size, 2);
+    assert.equal(page(log).filter(({ entry }) => entry.body === undefined).length, 599);
+    assert.deepEqual(await reader.complete(page(log)), before);
+    assert.deepEqual(reader.counts.objects, 2);
+    assert.deepEqual(log.segmentsFrom(own.id, 0, 1e9), segments);
+    assert.deepEqual(problemsOf(disk), []);
+    // Everything except the bodies can be read without the archive.
+    const keyed = log.views.page({ topic: 'news', limit: 9, direction: 'forward', filter: { key: 'k3' } });
+    assert.deepEqual(new Set(keyed.items.map(({ entry }) => entry.key)), new Set(['k3']));
+    const again = own.segment([{ body: 'again', idempotencyKey: 'i150' }]);
+    await log.commit([again]);
+    assert.equal(page(log).length, before.length);
+    assert.deepEqual(problemsOf(disk), []);
+  });
+
+  test('fails reads with a retryable error while the archive is down or returns wrong data', async () => {
+    const node = await openNode();
+    const { log, reader, archive, run } = node;
+    await fill(node);
+    const before = page(log);
+    await run();
+    const items = page(log);
+    archive.isDown = true;
+    await assert.rejects(reader.complete(items), { code: 'ARCHIVE_UNAVAILABLE', retryAfterSeconds: 1 });
+    assert.equal(reader.ready(items[0]), undefined);
+    assert.deepEqual(await reader.complete(items.slice(599)), before.slice(599));
+    archive.isDown = false;
+    const objects = new Map(archive.objects);
+    const damages = {
+      'a wrong bit': (bytes) => bytes.map((byte, i) => (i === 5_000 ? byte ^ 1 : byte)),
+      'a missing byte': (bytes) => bytes.slice(0, -1),
+      nothing: () => new Uint8Array(0),
+      'another object': (bytes) => objects.values().find((other) => other.bytes.length !== bytes.length).bytes,
+    };
+    for (const [what, damage] of Object.entries(damages)) {
+      for (const [name, { bytes, version }] of objects) archive.objects.set(name, { bytes: damage(bytes), version });
+      await assert.rejects(reader.complete(items), { code: 'ARCHIVE_UNAVAILABLE' }, what);
+    }
+    archive.objects.clear();
+    await assert.rejects(reader.complete(items), { code: 'ARCHIVE_UNAVAILABLE' });
+    for (const [name, object] of objects) archive.objects.set(name, object);
+    assert.deepEqual(await reader.complete(items), before);
+  });
+
+  test('erases messages from the archive, too', async () => {
+    const node = await openNode();
+    const { log, disk, own, reader, archive, run, clock } = node;
+    await fill(node);
+    await run();
+    const erased = page(log)[150];
+    await log.maintain((batch, indexes) => {
+      const slice = new Slice(batch, indexes, nodeTreeHash);
+      slice.erase(segmentAt(batch, own.id, 150), [150]);
+      assert.deepEqual(slice.damage, []);
+    });
+    const text = '150 150 150';
+    const holds = () => archive.objects.values().some(({ bytes }) => Buffer.from(bytes).includes(text));
+    assert.equal(holds(), true);
+    clock.advance(5_000);
+    await run();
+    assert.equal(holds(), false);
+    assert.deepEqual(await reader.complete([erased]), []);
+    assert.equal((await reader.complete(page(log))).length, 599);
+    assert.deepEqual(problemsOf(disk), []);
+    // An object without any body left is deleted.
+    await log.maintain((batch, indexes) => {
+      for (const seq of [0, 100, 160, 161]) {
+        const segment = segmentAt(batch, own.id, seq);
+        const all = segment.records.map((_, i) => seq + i);
+        new Slice(batch, indexes, nodeTreeHash).erase(segment, all);
+      }
+    });
+    clock.advance(5_000);
+    await run();
+    assert.equal(archive.objects.size, 1);
+  });
+
+  test('keeps the bodies that a work queue needs, those of new blocks, and those that the archive does not store', async () => {
+    const needed = { ...noWork, isNeeded: (_topic, { seq }) => seq === 120 };
+    const node = await openNode({ work: needed });
+    const { log, archive, run } = node;
+    await fill(node);
+    archive.isDown = true;
+    await assert.rejects(run(), { code: 'ARCHIVE_UNAVAILABLE' });
+    assert.equal(
+      page(log).every(({ entry }) => entry.body !== undefined),
+      true,
+    );
+    archive.isDown = false;
+    await run();
+    const kept = page(log).flatMap(({ entry }) => (entry.body === undefined ? [] : [entry.seq]));
+    assert.deepEqual([kept[0], kept.at(-2), kept.at(-1), kept.length], [100, 159, 599, 61]);
+  });
+
+  test('removes more if the database uses as much as before a while later', async () => {
+    // New messages take exactly the space of the removed bodies.
+    const node = await openNode({ usedBytes: () => 2 });
+    const { log, own, clock, run } = node;
+    for (const count of [256, 256, 256]) await log.commit([own.segment(messagesFrom(own.size, count))]);
+    const archived = () => page(log).filter(({ entry }) => entry.body === undefined).length;
+    await run();
+    assert.equal(archived(), 256);
+    clock.advance(2_000);
+    await run();
+    assert.equal(archived(), 512);
+  });
+
+  test('removes nothing while a starting node does not know its work queues, and everything as soon as it does', async () => {
+    const work = { isKnown: false, isNeeded: () => !work.isKnown };
+    const node = await openNode({ work });
+    const { log, run } = node;
+    await fill(node);
+    const archived = () => page(log).filter(({ entry }) => entry.body === undefined).length;
+    await run();
+    assert.equal(archived(), 0);
+    work.isKnown = true;
+    await run();
+    assert.equal(archived(), 599);
+  });
+
+  test('stores again what the archive has lost, as long as a node has it', async () => {
+    const archive = new MemoryArchive();
+    const [one, two] = [await openNode({ archive }), await openNode({ archive })];
+    await fill(one);
+    await fill(two);
+    while (await one.archiver.step());
+    archive.objects.clear();
+    await two.run();
+    assert.equal((await one.reader.complete(page(one.log))).length, 600);
+  });
+
+  test('is asked again during a check, and reported only if it keeps failing', async (t) => {
+    const node = await openNode();
+    const { disk, archive } = node;
+    await fill(node);
+    await node.run();
+    const problems = new Problems();
+    t.mock.method(archive, 'get', () => Promise.reject(archiveFailure('it is late')), { times: 2 });
+    await checkArchive(disk, archive, nodeTreeHash, problems);
+    assert.deepEqual(problems.list(), []);
+    archive.isDown = true;
+    await checkArchive(disk, archive, nodeTreeHash, problems);
+    assert.match(problems.list()[0], /The archive cannot be used now/);
+  });
+
+  test('is checked: every archived body is there, and no erased one', async () => {
+    const node = await openNode();
+    const { log, disk, own, archive } = node;
+    await fill(node);
+    await node.run();
+    const check = async () => {
+      const problems = new Problems();
+      await checkArchive(disk, archive, nodeTreeHash, problems);
+      return problems.list();
+    };
+    assert.deepEqual(await check(), []);
+    await log.maintain((batch, indexes) =>
+      new Slice(batch, indexes, nodeTreeHash).erase(segmentAt(batch, own.id, 150), [150]),
+    );
+    const name = archive.objects.keys().next().value;
+    assert.deepEqual(await check(), [
+      `Entry ${own.id}/150: object ${name} of the archive still has the body of an erased entry.`,
+    ]);
+    archive.objects.delete(name);
+    const lacking = await check();
+    assert.equal(lacking.length, 101);
+    assert.equal(lacking[0], `Entry ${own.id}/0: object ${name} of the archive lacks the body, and so does this node.`);
+  });
+});

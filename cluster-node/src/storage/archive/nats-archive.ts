@@ -1,0 +1,191 @@
+import { setTimeout as pause } from 'node:timers/promises';
+import { definedOnly } from '@grapevine/shared/cluster-client/defined-only.ts';
+import type { ArchiveConfig } from '@grapevine/shared/config/schema.ts';
+import { JetStreamApiCodes, JetStreamApiError, jetstream, jetstreamManager } from '@nats-io/jetstream';
+import { Objm, StorageType } from '@nats-io/obj';
+import {
+  type Authenticator,
+  connect,
+  credsAuthenticator,
+  type NatsConnection,
+  usernamePasswordAuthenticator,
+} from '@nats-io/transport-node';
+import type { Archive, Orphan, StoredObject } from './archive.ts';
+import { archiveFailure } from './archive-failure.ts';
+import type { NatsBucket } from './nats-bucket.ts';
+import { deleteNatsObject, readNatsObject, writeNatsObject } from './nats-object.ts';
+import { findOrphans, purgeOrphansOf } from './nats-orphans.ts';
+
+export interface NatsOptions {
+  /** Addresses of some servers of one NATS cluster, as `host:port`. */
+  readonly servers: readonly string[];
+  /** Returns the content of a credentials file of NATS, or `user:password`. Called for each connection. */
+  readonly credentials?: (() => string) | undefined;
+  /** Paths of certificates. */
+  readonly tls?: ArchiveConfig['tls'];
+  /** Name of the bucket. It is created if it does not exist. */
+  readonly bucket: string;
+  /** Number of servers that store each object. */
+  readonly replicas: number;
+  /** The name that NATS shows for this connection. */
+  readonly client: string;
+}
+
+/**
+ * Time limit of one call in milliseconds, less than BFFs wait for a node. Transferring an object of maximum size takes less than a second in a data
+ * centre, and electing a new leader after a server has failed takes a few.
+ */
+const timeoutMs = 8_000;
+/** Time limit of one request to the servers. Reads are repeated after it. */
+const requestMs = 2_000;
+const retryMs = 250;
+/** Interval of pings, in milliseconds. After two without a response, the node connects to another server. */
+const pingMs = 2_500;
+
+interface Opened {
+  readonly connection: NatsConnection;
+  readonly bucket: NatsBucket;
+}
+
+type Call<Result> = (opened: Opened, signal: AbortSignal) => Promise<Result>;
+
+/** An archive in the object store of NATS JetStream. Connects with the first call, and again after a failure. */
+export class NatsArchive implements Archive {
+  readonly #options: NatsOptions;
+  #opened: Promise<Opened> | undefined;
+  readonly #closed = new AbortController();
+
+  constructor(options: NatsOptions) {
+    this.#options = options;
+  }
+
+  async put(name: string, bytes: Uint8Array, replaces: StoredObject | undefined): Promise<void> {
+    await this.#call(({ bucket }) => writeNatsObject(bucket, name, bytes, replaces?.version, timeoutMs));
+  }
+
+  get(name: string): Promise<StoredObject | undefined> {
+    return this.#callRepeatedly(({ bucket }) => readNatsObject(bucket, name));
+  }
+
+  delete(name: string, read: StoredObject): Promise<void> {
+    return this.#call(({ bucket }) => deleteNatsObject(bucket, name, read.version));
+  }
+
+  purge(name: string): Promise<void> {
+    return this.#callRepeatedly(({ bucket }) => purgeOrphansOf(bucket, name));
+  }
+
+  orphans(stop: AbortSignal): AsyncIterable<Orphan> {
+    return findOrphans((run) => {
+      stop.throwIfAborted();
+      return this.#callRepeatedly(({ bucket }) => run(bucket));
+    });
+  }
+
+  async close(): Promise<void> {
+    this.#closed.abort();
+    const closed = this.#opened?.then(({ connection }) => connection.close()).catch(() => undefined);
+    // A connection that is still being opened closes later.
+    await Promise.race([closed, pause(requestMs, undefined, { ref: false })]);
+  }
+
+  /** Like `#call`, but repeats what fails until the time is over: another server takes over from one that has failed. */
+  #callRepeatedly<Result>(run: Call<Result>): Promise<Result> {
+    return this.#call(async (opened, signal) => {
+      for (;;) {
+        try {
+          return await run(opened, signal);
+        } catch (error) {
+          if (signal.aborted || isUnusable(opened, error)) throw error;
+          await pause(retryMs);
+        }
+      }
+    });
+  }
+
+  async #call<Result>(run: Call<Result>): Promise<Result> {
+    const signal = AbortSignal.any([AbortSignal.timeout(timeoutMs), this.#closed.signal]);
+    const { promise: late, reject } = Promise.withResolvers<never>();
+    const onAbort = (): void => {
+      const reason = this.#closed.signal.aborted
+        ? 'this node is stopping'
+        : `no response within ${timeoutMs / 1_000} s`;
+      reject(new Error(reason));
+    };
+    if (signal.aborted) onAbort();
+    signal.addEventListener('abort', onAbort, { once: true });
+    try {
+      return await Promise.race([late, this.#run(run, signal)]);
+    } catch (error) {
+      throw archiveFailure(error instanceof Error ? error.message : String(error), error);
+    } finally {
+      signal.removeEventListener('abort', onAbort);
+    }
+  }
+
+  /** Leaves it to the next call to connect again if the connection is of no use any more. */
+  async #run<Result>(run: Call<Result>, signal: AbortSignal): Promise<Result> {
+    signal.throwIfAborted();
+    const opening = this.#open();
+    const opened = await opening;
+    try {
+      return await run(opened, signal);
+    } catch (error) {
+      if (this.#opened === opening && isUnusable(opened, error)) {
+        this.#opened = undefined;
+        await opened.connection.close();
+      }
+      throw error;
+    }
+  }
+
+  #open(): Promise<Opened> {
+    this.#opened ??= this.#connect().catch((error: unknown) => {
+      this.#opened = undefined;
+      throw error;
+    });
+    return this.#opened;
+  }
+
+  async #connect(): Promise<Opened> {
+    const { servers, credentials, tls, bucket, replicas, client } = this.#options;
+    const connection = await connect({
+      servers: [...servers],
+      name: client,
+      maxReconnectAttempts: -1,
+      reconnectTimeWait: retryMs,
+      // The credentials may be corrected later.
+      ignoreAuthErrorAbort: true,
+      pingInterval: pingMs,
+      timeout: requestMs,
+      // They would take longer than small requests.
+      noAsyncTraces: true,
+      ...(tls === undefined ? {} : { tls: definedOnly(tls) }),
+      ...(credentials === undefined ? {} : { authenticator: (nonce) => authenticatorOf(credentials())(nonce) }),
+    });
+    try {
+      // Without the check, which fails while the servers elect a leader.
+      const manager = await jetstreamManager(connection, { timeout: requestMs, checkAPI: false });
+      const client = jetstream(connection, { timeout: requestMs });
+      await new Objm(client).create(bucket, { replicas, storage: StorageType.File });
+      const maxMessageBytes = connection.info?.max_payload ?? Number.POSITIVE_INFINITY;
+      return { connection, bucket: { name: bucket, client, manager, maxMessageBytes } };
+    } catch (error) {
+      await connection.close();
+      throw error;
+    }
+  }
+}
+
+/** Whether the library has given up, or the bucket has to be created again. */
+function isUnusable({ connection }: Opened, error: unknown): boolean {
+  return (
+    connection.isClosed() || (error instanceof JetStreamApiError && error.code === JetStreamApiCodes.StreamNotFound)
+  );
+}
+
+function authenticatorOf(credentials: string): Authenticator {
+  if (credentials.includes('-----BEGIN')) return credsAuthenticator(new TextEncoder().encode(credentials));
+  const [user = '', ...password] = credentials.trim().split(':');
+  return usernamePasswordAuthenticator(user, password.join(':'));
+}

@@ -1,0 +1,173 @@
+import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
+import type { Logger } from 'pino';
+import { BackgroundTask } from '../../background-task.ts';
+import type { Segment } from '../../replication/wire/segment.ts';
+import type { Batch } from '../store/batch.ts';
+import type { DataDamage } from '../store/damage.ts';
+import type { Indexes } from '../store/indexes.ts';
+import type { Place } from '../store/key-value.ts';
+import type { LogStore } from '../store/log-store.ts';
+import { forgetDamagedBytes } from '../store/quarantine.ts';
+import { entryIn, segmentAt } from '../store/stored-log.ts';
+import { locate } from '../views/locate.ts';
+import type { DueErasure, RequestedErasures } from '../views/requested-erasures.ts';
+import { forgetRemains, noteRemains, remains } from './remains.ts';
+import { Slice } from './slice.ts';
+
+/** Time between two passes in milliseconds, for wiping the files and for what has failed. */
+const passEveryMs = 500;
+/** Time until messages are erased that could not be in the transaction of their request, in milliseconds. Those that arrive closely share one. */
+const gatherMs = 5;
+/** Messages that one transaction erases. Each may need a segment of 64 KiB to be rewritten, and commits wait meanwhile. */
+const maxIds = 16;
+/**
+ * Time in which every requested erasure is checked again, in milliseconds: a repair can bring a body back, and an unreadable segment
+ * cannot be erased before its repair.
+ */
+const recheckMs = 60_000;
+/**
+ * Wiping the files writes as much as they have free space, whether one message was erased or a thousand. So erasures that follow
+ * each other closely share it: it begins at most every 2 s, and takes at most a fifth of the time.
+ */
+const minWipePauseMs = 2_000;
+const wipePauseFactor = 4;
+
+export interface EraserParts {
+  readonly erasures: RequestedErasures;
+  readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
+  /** Overwrites what deleted values left in the node's files. `places` are those of the values. */
+  readonly wipe: (places: readonly Place[], stop: AbortSignal) => Promise<void>;
+  readonly hash: TreeHash;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Called for segments that could not be read. */
+  readonly onDamage: (damage: DataDamage) => void;
+}
+
+/**
+ * Removes the bodies of messages whose erasure was requested from this node's disk, in the background: first from the store, and
+ * then also from the unused parts of its files.
+ */
+export class Eraser implements Stoppable {
+  readonly name = 'eraser';
+  readonly #task: BackgroundTask;
+  /** Bodies removed since the start. */
+  erased = 0;
+  readonly #parts: EraserParts;
+  /** The messages of the last transaction if it failed. */
+  #failed: readonly DueErasure[] = [];
+  /** Ids that are left to check again, and when that began. */
+  #unchecked: Iterator<string> | undefined;
+  #recheckedAtMs: number;
+  /** When the files may be wiped again. */
+  #wipeAtMs = 0;
+
+  constructor(parts: EraserParts) {
+    this.#parts = parts;
+    this.#recheckedAtMs = parts.clock.monotonicMs();
+    this.#task = new BackgroundTask({
+      name: this.name,
+      everyMs: passEveryMs,
+      run: async (stop) => {
+        // A failed transaction changed nothing; the next pass repeats it.
+        while (!stop.aborted && (await this.slice()));
+        await this.wipe();
+        return undefined;
+      },
+      activity: 'erasing requested messages',
+      logger: parts.logger,
+    });
+    parts.erasures.onDue = () => this.#task.hurry(gatherMs);
+  }
+
+  start(): void {
+    this.#task.start();
+  }
+
+  /** Waits for the transaction in progress. */
+  stop(): Promise<void> {
+    return this.#task.stop();
+  }
+
+  /** Wipes the node's files if they may contain erased texts, unless that was done a moment ago. */
+  async wipe(): Promise<void> {
+    const { store, wipe, clock } = this.#parts;
+    const startedMs = clock.monotonicMs();
+    const places = startedMs < this.#wipeAtMs ? [] : remains(store.flushed);
+    if (places.length === 0) return;
+    try {
+      await wipe(places, this.#task.stopSignal);
+      await store.maintain((batch) => forgetRemains(batch, places));
+    } finally {
+      const endedMs = clock.monotonicMs();
+      this.#wipeAtMs = endedMs + Math.max(minWipePauseMs, wipePauseFactor * (endedMs - startedMs));
+    }
+  }
+
+  /** Runs one transaction. Returns whether more is left to do immediately. */
+  async slice(): Promise<boolean> {
+    const { erasures, store, hash, onDamage } = this.#parts;
+    const due = this.#failed.length > 0 ? this.#failed : erasures.takeDue(maxIds);
+    const messages = due.length > 0 ? due : this.#recheck();
+    if (messages.length === 0) return false;
+    this.#failed = messages;
+    const { erased, damage } = await store.maintain((batch, indexes) => {
+      const slice = new Slice(batch, indexes, hash);
+      eraseMessages(slice, batch, indexes, messages);
+      return slice;
+    });
+    this.#failed = [];
+    this.erased += erased.length;
+    for (const one of damage) onDamage(one);
+    return true;
+  }
+
+  /** Returns some of all requested ids, so that each is checked once in a while. */
+  #recheck(): DueErasure[] {
+    const nowMs = this.#parts.clock.monotonicMs();
+    if (this.#unchecked === undefined) {
+      if (nowMs - this.#recheckedAtMs < recheckMs) return [];
+      this.#recheckedAtMs = nowMs;
+      this.#unchecked = this.#parts.erasures.ids[Symbol.iterator]();
+    }
+    const messages: DueErasure[] = [];
+    while (messages.length < maxIds) {
+      const next = this.#unchecked.next();
+      if (next.done === true) {
+        this.#unchecked = undefined;
+        break;
+      }
+      messages.push({ id: next.value, isNew: false });
+    }
+    return messages;
+  }
+}
+
+function eraseMessages(slice: Slice, batch: Batch, indexes: Indexes, messages: readonly DueErasure[]): void {
+  const bySegment = new Map<string, { readonly segment: Segment; readonly seqs: Set<number> }>();
+  for (const { id, isNew } of messages) {
+    try {
+      const place = locate(batch, indexes, id);
+      if (place === undefined) continue;
+      const { origin, seq } = place;
+      if (forgetDamagedBytes(batch, origin, seq) || isNew) noteRemains(batch, origin, seq);
+      const segment = segmentAt(batch, origin, seq);
+      if (segment === undefined || entryIn(segment, seq) === undefined) continue;
+      noteRemains(batch, origin, seq);
+      const name = `${origin}/${segment.firstSeq}`;
+      const found = bySegment.get(name) ?? { segment, seqs: new Set() };
+      bySegment.set(name, found);
+      found.seqs.add(seq);
+    } catch (error) {
+      slice.skip(error);
+    }
+  }
+  for (const { segment, seqs } of bySegment.values()) {
+    slice.erase(
+      segment,
+      [...seqs].sort((a, b) => a - b),
+    );
+  }
+}

@@ -1,0 +1,20 @@
+import { exposeCounter, type Sample } from '@grapevine/shared/telemetry/scraped-metrics.ts';
+import type { Registry } from 'prom-client';
+import { scrapedMetrics } from '../../metrics/scraped-metrics.ts';
+import type { Retention, RetentionCount } from './retention.ts';
+
+/** Exposes the counters of retention. There is one label value for each configured rule. Values are read when scraped. */
+export function observeRetention(registry: Registry, retention: Retention): void {
+  const byRule = (name: string, help: string, value: (count: RetentionCount) => number): void => {
+    const samples = (): Sample[] => retention.counts.map((count) => [{ topics: count.topics }, value(count)]);
+    exposeCounter(registry, { name, help, labelNames: ['topics'], samples });
+  };
+  byRule(
+    'grapevine_retention_erased_messages_total',
+    'Messages whose bodies were erased, by rule.',
+    ({ entries }) => entries,
+  );
+  byRule('grapevine_retention_erased_bytes_total', 'Bytes that were erased, by rule.', ({ bytes }) => bytes);
+  const help = 'Segments that retention skipped because they are damaged.';
+  scrapedMetrics(registry).counter('grapevine_retention_skipped_segments_total', help, () => retention.skipped);
+}

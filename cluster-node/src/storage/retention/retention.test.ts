@@ -1,0 +1,172 @@
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync, statSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, test } from 'node:test';
+import type { RetentionRule } from '@grapevine/shared/config/schema.ts';
+import { ManualClock } from '@grapevine/shared/ports/clock.ts';
+import { createLogger } from '@grapevine/shared/telemetry/logging.ts';
+import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
+import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
+import { databaseFolder, openNodeStore } from '../open-node-store.ts';
+import type { DataDamage } from '../store/damage.ts';
+import { seqKey } from '../store/keys.ts';
+import type { LogStore } from '../store/log-store.ts';
+import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
+import { Retention } from './retention.ts';
+import { RetentionRules } from './rules.ts';
+import type { UnfinishedWork } from './unfinished-work.ts';
+
+function retentionOf(
+  store: LogStore,
+  rules: readonly RetentionRule[],
+  clock = new ManualClock(),
+  work?: UnfinishedWork,
+) {
+  const damage: DataDamage[] = [];
+  const retention = new Retention({
+    rules: new RetentionRules(rules),
+    store,
+    work,
+    hash: nodeTreeHash,
+    clock,
+    logger: createLogger({ name: 'test', level: 'silent' }),
+    onDamage: (one) => damage.push(one),
+  });
+  const run = async (): Promise<void> => {
+    while (await retention.slice()) assert.ok(damage.length < 100, 'retention finishes');
+  };
+  return { retention, damage, run };
+}
+
+describe('rules', () => {
+  const rules = new RetentionRules([
+    { topics: 'a/exact', maxBytes: 5 },
+    { topics: 'a/*', maxAgeSeconds: 60 },
+    { topics: 'keep*' },
+    { topics: '*', maxAgeSeconds: 5, maxBytes: 9 },
+  ]);
+
+  test('match exact names and prefixes, and the first match wins', () => {
+    const found = ['a/exact', 'a/exactly', 'a', 'a/', 'keep', 'keeper', 'kee'].map((topic) => rules.of(topic)?.topics);
+    assert.deepEqual(found, ['a/exact', 'a/*', '*', 'a/*', 'keep*', 'keep*', '*']);
+    assert.equal(new RetentionRules([{ topics: 'a' }]).of('b'), undefined);
+  });
+
+  test('list their ages', () => {
+    assert.deepEqual([rules.agesSeconds, rules.smallestAgeMs, rules.hasSizes], [[5, 60], 5_000, true]);
+    const withKeys = new RetentionRules([
+      { topics: 'a', keep: 'newest-per-key' },
+      { topics: 'b', maxAgeSeconds: 90 },
+    ]);
+    assert.deepEqual([withKeys.agesSeconds, withKeys.smallestAgeMs, withKeys.hasKeys], [[90], 60_000, true]);
+    const none = new RetentionRules([]);
+    assert.deepEqual([none.agesSeconds, none.smallestAgeMs, none.hasSizes], [[], Number.POSITIVE_INFINITY, false]);
+  });
+});
+
+describe('retention and damage', () => {
+  const everything = [{ topics: '*', maxAgeSeconds: 1 }];
+  const clock = new ManualClock(1_800_000_000_000);
+
+  async function damagedStore(change: (bytes: Uint8Array) => Uint8Array | undefined) {
+    const store = await MemoryLogStore.open(nodeTreeHash);
+    const origin = new OriginLog('a');
+    for (let i = 0; i < 3; i++) await store.log.commit([origin.segment([{}, {}])]);
+    const key = seqKey(origin.id, 2);
+    const sound = store.disk.get('segments', key) ?? assert.fail();
+    await store.disk.write([{ table: 'segments', key, value: change(sound) }]);
+    const repair = () => store.disk.write([{ table: 'segments', key, value: sound }]);
+    return { log: store.log, repair };
+  }
+
+  for (const [what, change] of [
+    ['cannot be read', (bytes: Uint8Array) => bytes.subarray(0, 20)],
+    ['has other bytes than the tree names', (bytes: Uint8Array) => bytes.with(-1, 0)],
+  ] as const) {
+    test(`a segment that ${what} is skipped and reported, and erased a day later if it was repaired`, async () => {
+      const { log, repair } = await damagedStore(change);
+      const { retention, damage, run } = retentionOf(log, everything, clock);
+      await run();
+      assert.deepEqual([damage.length, retention.skipped, retention.counts[0]?.entries], [1, 1, 4]);
+      assert.ok([2, 3].includes(damage[0]?.place?.seq ?? -1));
+      await repair();
+      await run();
+      assert.equal(log.views.topic('news')?.count, 2);
+      clock.advance(25 * 3_600_000);
+      await run();
+      assert.equal(log.views.topic('news'), undefined);
+    });
+  }
+
+  test('a missing segment is skipped', async () => {
+    const { log } = await damagedStore(() => undefined);
+    const { retention, run } = retentionOf(log, everything, clock);
+    await run();
+    assert.equal(retention.counts[0]?.entries, 4);
+  });
+
+  test('by size, no newer messages are erased instead of unreadable ones', async () => {
+    const { log } = await damagedStore((bytes) => bytes.subarray(0, 20));
+    const { retention, damage, run } = retentionOf(log, [{ topics: '*', maxBytes: 1 }]);
+    await run();
+    assert.deepEqual([damage.length > 0, retention.counts[0]?.entries], [true, 2]);
+    assert.equal(log.views.entry(new OriginLog('a').id, 4)?.entry.topic, 'news');
+  });
+});
+
+test('the space of erased bodies is reused: under steady publishing the file only grows by hashes', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'grapevine-retention-'));
+  const store = await openNodeStore(folder);
+  const origin = new OriginLog('a');
+  const body = 'x'.repeat(4_000);
+  const { run } = retentionOf(store.log, [{ topics: '*', maxBytes: 2 * 1024 * 1024 }]);
+  const messages = Array.from({ length: 15 }, () => ({ body }));
+  const publish = async (segments: number): Promise<number> => {
+    for (let i = 0; i < segments; i++) {
+      await store.log.commit([origin.segment(messages)]);
+      if (i % 5 === 0) await run();
+    }
+    return statSync(join(databaseFolder(folder), 'data.mdb')).size;
+  };
+  // The initial growth depends on how much is committed at once, which increases with the load on the machine.
+  const before = await publish(300);
+  const after = await publish(400);
+  const published = 400 * messages.length * body.length;
+  assert.ok(after - before < published / 8, `${published} bytes were published, the file grew by ${after - before}`);
+  await store.close();
+  rmSync(folder, { recursive: true });
+});
+
+describe('retention and work queues', () => {
+  for (const [what, rule] of [
+    ['old', { topics: 'jobs', maxAgeSeconds: 1 }],
+    ['large', { topics: 'jobs', maxBytes: 0 }],
+  ] as const) {
+    test(`messages of a topic that is too ${what} stay until they are processed or expired`, async () => {
+      const { log } = await MemoryLogStore.open(nodeTreeHash);
+      const origin = new OriginLog('a');
+      for (let i = 0; i < 3; i++) await log.commit([origin.segment([{ topic: 'jobs' }, { topic: 'jobs' }])]);
+      const open = new Set([1, 4]);
+      const offered: number[][] = [];
+      const work: UnfinishedWork = {
+        isKnown: true,
+        isNeeded: (topic, { seq }) => topic === 'jobs' && open.has(seq),
+        expire: async (messages) => {
+          offered.push(messages.map(({ seq }) => seq));
+          // A worker still has the other one.
+          return open.delete(4);
+        },
+      };
+      const { run } = retentionOf(log, [rule], new ManualClock(1_900_000_000_000), work);
+      await run();
+      const left = () =>
+        log.views.page({ topic: 'jobs', limit: 9, direction: 'forward' }).items.map(({ entry }) => entry.seq);
+      assert.ok(left().includes(1));
+      assert.deepEqual(offered[0], [1, 4]);
+      open.clear();
+      await run();
+      assert.deepEqual(left(), []);
+    });
+  }
+});

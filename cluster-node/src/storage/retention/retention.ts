@@ -1,0 +1,164 @@
+import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
+import type { Logger } from 'pino';
+import { BackgroundTask } from '../../background-task.ts';
+import type { Batch } from '../store/batch.ts';
+import type { DataDamage } from '../store/damage.ts';
+import type { Indexes } from '../store/indexes.ts';
+import { firstKey } from '../store/keys.ts';
+import type { LogStore } from '../store/log-store.ts';
+import type { ErasedEntry } from '../views/erasure.ts';
+import { allOlder } from '../views/state-records.ts';
+import { eraseByAge } from './by-age.ts';
+import { eraseReplaced } from './by-key.ts';
+import { eraseBySize } from './by-size.ts';
+import { progressSince, restartProgress } from './progress.ts';
+import type { RetentionRules } from './rules.ts';
+import { Slice } from './slice.ts';
+import type { UnfinishedWork } from './unfinished-work.ts';
+
+/**
+ * Time between passes, in milliseconds. Whatever expires in between is erased together, so that each segment is rewritten
+ * once.
+ */
+const passEveryMs = 1_000;
+/**
+ * Milliseconds after which the logs are checked again from the beginning, so that a segment that was unreadable when it
+ * expired does not keep its bodies for ever.
+ */
+const recheckAfterMs = 24 * 3_600_000;
+/**
+ * A search for replaced messages is followed by a pause of this many times its duration, because it also reads those that are not old enough
+ * yet. With frequent changes, there can be very many.
+ */
+const searchPause = 9;
+
+export interface RetentionParts {
+  readonly rules: RetentionRules;
+  readonly store: Pick<LogStore, 'maintain'>;
+  readonly work?: UnfinishedWork | undefined;
+  readonly hash: TreeHash;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  /** Called for segments that could not be read. */
+  readonly onDamage: (damage: DataDamage) => void;
+}
+
+/** Totals of erased data since the start, by rule. */
+export interface RetentionCount {
+  readonly topics: string;
+  entries: number;
+  bytes: number;
+}
+
+/**
+ * Erases bodies in the background, according to the rules of this node. The result depends only on the rules, the messages and the time, so
+ * nodes with the same rules end up showing the same messages. Messages that a work queue has to process become dead letters first. Works in
+ * slices of one transaction each, and pauses after each slice for as long as it took.
+ */
+export class Retention implements Stoppable {
+  readonly name = 'retention';
+  readonly #task: BackgroundTask;
+  readonly counts: readonly RetentionCount[];
+  /** Damaged segments that were skipped since the start. */
+  skipped = 0;
+  readonly #parts: RetentionParts;
+  readonly #rules: RetentionRules;
+  /** The topic at which the next check of sizes starts; the first one when undefined. */
+  #nextTopic: Uint8Array | undefined;
+  /** Where the search for replaced messages continues; at the beginning when undefined. */
+  #nextReplaced: Uint8Array | undefined;
+  /** When that search began. */
+  #searchedFromMs = 0;
+  /** When the next search may begin. */
+  #nextSearchMs = Number.NEGATIVE_INFINITY;
+
+  constructor(parts: RetentionParts) {
+    this.#parts = parts;
+    this.#rules = parts.rules;
+    this.counts = parts.rules.all.map(({ topics }) => ({ topics, entries: 0, bytes: 0 }));
+    const { clock, logger } = parts;
+    this.#task = new BackgroundTask({
+      name: this.name,
+      everyMs: passEveryMs,
+      run: async () => {
+        const startedMs = clock.monotonicMs();
+        return (await this.slice()) ? Math.min(passEveryMs, clock.monotonicMs() - startedMs) : undefined;
+      },
+      activity: 'retention',
+      logger,
+    });
+  }
+
+  /** Schedules the first slice. Does nothing without rules. */
+  start(): void {
+    if (this.#rules.all.length > 0) this.#task.start(0);
+  }
+
+  /** Waits for the slice under way. */
+  stop(): Promise<void> {
+    return this.#task.stop();
+  }
+
+  /** Runs one slice. Returns whether more is left to do immediately. */
+  async slice(): Promise<boolean> {
+    const nowMs = this.#parts.clock.wallMs();
+    const { slices, more, nextTopic, nextReplaced } = await this.#parts.store.maintain((batch, indexes) =>
+      this.#eraseIn(batch, indexes, nowMs),
+    );
+    this.#nextTopic = nextTopic;
+    this.#continueSearch(nextReplaced);
+    for (const damage of slices.flatMap((slice) => slice.damage)) {
+      this.skipped += 1;
+      this.#parts.onDamage(damage);
+    }
+    const erased = slices.flatMap((slice) => slice.erased);
+    for (const entry of erased) this.#count(entry);
+    const unfinished = slices.flatMap((slice) => slice.unfinished);
+    const isExpired = unfinished.length > 0 && (await this.#parts.work?.expire(unfinished)) === true;
+    if ((await this.#parts.work?.catchUp?.()) === true) return true;
+    // Without progress, the next slice would find the same messages.
+    const isStuck = unfinished.length > 0 && erased.length === 0;
+    return isExpired || (!isStuck && (more || nextTopic !== undefined || nextReplaced !== undefined));
+  }
+
+  #eraseIn(batch: Batch, indexes: Indexes, nowMs: number) {
+    this.#resume(batch, nowMs);
+    const { hash, work } = this.#parts;
+    // Separate slices, so that a backlog of one does not delay the other.
+    const byAge = new Slice(batch, indexes, hash, work);
+    const bySize = new Slice(batch, indexes, hash, work);
+    const byKey = new Slice(batch, indexes, hash, work);
+    const more = eraseByAge(byAge, this.#rules, nowMs);
+    const nextTopic = this.#rules.hasSizes ? eraseBySize(bySize, this.#rules, this.#nextTopic ?? firstKey) : undefined;
+    const searches = this.#rules.hasKeys && this.#parts.clock.monotonicMs() >= this.#nextSearchMs;
+    const nextReplaced = searches
+      ? eraseReplaced(byKey, this.#rules, this.#nextReplaced ?? allOlder.from, nowMs)
+      : undefined;
+    return { slices: [byAge, bySize, byKey], more, nextTopic, nextReplaced };
+  }
+
+  #continueSearch(next: Uint8Array | undefined): void {
+    const nowMs = this.#parts.clock.monotonicMs();
+    if (this.#nextReplaced === undefined) this.#searchedFromMs = nowMs;
+    else if (next === undefined) this.#nextSearchMs = nowMs + searchPause * (nowMs - this.#searchedFromMs);
+    this.#nextReplaced = next;
+  }
+
+  /** Continues from the stored progress. Starts over if the rules have changed or a full check is due. */
+  #resume(batch: Batch, nowMs: number): void {
+    const rules = this.#rules.digest();
+    const sinceMs = progressSince(batch, rules);
+    if (sinceMs === undefined) restartProgress(batch, rules, nowMs, false);
+    else if (nowMs - sinceMs > recheckAfterMs) restartProgress(batch, rules, nowMs, true);
+  }
+
+  #count({ topic, bytes }: ErasedEntry): void {
+    const rule = this.#rules.of(topic);
+    const count = rule === undefined ? undefined : this.counts[this.#rules.all.indexOf(rule)];
+    if (count === undefined) return;
+    count.entries += 1;
+    count.bytes += bytes;
+  }
+}

@@ -1,0 +1,84 @@
+import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
+import type { LocalEntry } from '../../replication/wire/archived-record.ts';
+import type { Segment } from '../../replication/wire/segment.ts';
+import { Batch } from '../store/batch.ts';
+import { DataDamage } from '../store/damage.ts';
+import type { Indexes } from '../store/indexes.ts';
+import { carriersOf } from '../views/duplicates.ts';
+import { type ErasedEntry, eraseEntries } from '../views/erasure.ts';
+import type { PostedMessage } from '../views/postings.ts';
+import { noWork, type UnfinishedMessage, type UnfinishedWork } from './unfinished-work.ts';
+
+/**
+ * Bytes of segments that one slice reads. Commits wait a few milliseconds meanwhile. A slice always reads at least one
+ * segment, whatever its size, so that it makes progress.
+ */
+const maxSliceBytes = 128 * 1024;
+/** The least that a segment or topic counts, in bytes: there may be millions that need no work. */
+const minBytes = 256;
+
+/** One transaction of retention: a limited amount of work on one batch. */
+export class Slice {
+  readonly batch: Batch;
+  readonly #indexes: Indexes;
+  readonly #hash: TreeHash;
+  readonly erased: ErasedEntry[] = [];
+  /** Segments that could not be read, to be reported for repair. */
+  readonly damage: DataDamage[] = [];
+  /** Messages that would be erased if no work queue needed them. */
+  readonly unfinished: UnfinishedMessage[] = [];
+  readonly #work: UnfinishedWork;
+  #bytes = 0;
+
+  constructor(batch: Batch, indexes: Indexes, hash: TreeHash, work: UnfinishedWork = noWork) {
+    this.batch = batch;
+    this.#indexes = indexes;
+    this.#hash = hash;
+    this.#work = work;
+  }
+
+  /** Whether a work queue still has to process a message. */
+  isNeeded(topic: string, message: Pick<PostedMessage, 'origin' | 'seq'>): boolean {
+    return this.#work.isNeeded(topic, message);
+  }
+
+  /** Whether this slice has done enough work. */
+  get isFull(): boolean {
+    return this.#bytes >= maxSliceBytes;
+  }
+
+  /** Counts bytes that were read. */
+  spend(bytes: number): void {
+    this.#bytes += Math.max(bytes, minBytes);
+  }
+
+  /** The other messages with the author and idempotency key of `entry`, which are hidden as its duplicates. */
+  *duplicatesOf(entry: LocalEntry): Generator<PostedMessage> {
+    const { author, idempotencyKey } = entry;
+    if (idempotencyKey === undefined) return;
+    const onDamage = (damage: DataDamage): void => this.skip(damage);
+    for (const found of carriersOf(this.batch, this.#indexes, author, idempotencyKey, onDamage)) {
+      const { hlc, origin, seq } = found.entry;
+      if (hlc !== entry.hlc || origin !== entry.origin) yield { hlc, origin, seq, firstSeq: found.segment.firstSeq };
+    }
+  }
+
+  /** Erases the entries `seqs`, in ascending order, of a segment. Leaves a damaged segment as it is. */
+  erase(segment: Segment, seqs: readonly number[]): void {
+    // Use a separate batch, because partial changes to a damaged segment must not be written.
+    const own = new Batch(this.batch);
+    try {
+      this.erased.push(...eraseEntries(own, this.#indexes, this.#hash, segment, seqs));
+    } catch (error) {
+      this.skip(error);
+      return;
+    }
+    for (const change of own.changes()) this.batch.add(change);
+  }
+
+  /** Records an error caused by damage. Throws any other error. */
+  skip(error: unknown): void {
+    if (!(error instanceof DataDamage)) throw error;
+    this.damage.push(error);
+  }
+}

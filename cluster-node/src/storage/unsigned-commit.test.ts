@@ -1,0 +1,179 @@
+import assert from 'node:assert/strict';
+import { hash } from 'node:crypto';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { brotliDecompressSync } from 'node:zlib';
+import { toHex } from '@grapevine/shared/log/bytes.ts';
+import { queuesTopic } from '@grapevine/shared/log/internal-topics.ts';
+import { filesWith } from '@grapevine/test/e2e/erasure/texts-in-files.ts';
+import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
+import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
+import { pino } from 'pino';
+import { fsck } from '../fsck.ts';
+import { rebuildFolder } from '../integrity/fsck/rebuild-folder.ts';
+import { tipsOver } from '../replication/core/origin.fixture.ts';
+import { signSegment } from '../replication/core/sign-segment.ts';
+import { openNodeStore } from './open-node-store.ts';
+import { blockBytes, journalNames } from './store/journal-format.ts';
+import { readUnsigned, signLastCommit, unsignedPlace } from './unsigned-commit.ts';
+
+const earlier = [{ body: 'earlier' }];
+const last = [
+  { topic: 'jobs', body: 'the last text', key: 'k', idempotencyKey: 'once', headers: { a: 'ü' } },
+  { topic: queuesTopic, body: Uint8Array.of(1, 2) },
+];
+
+/** The files that release 0.2.0 had written when it acknowledged `earlier` and `last`, and the segments that it reported. */
+const golden = JSON.parse(readFileSync(new URL('../../../test/golden/unsigned-commit.json', import.meta.url), 'utf8'));
+const unpack = (text) => brotliDecompressSync(Buffer.from(text, 'base64'));
+
+/** Returns the data folder of a node of release 0.2.0 that has crashed. */
+async function crashed(t) {
+  const root = await temporaryFolder();
+  t.after(() => root[Symbol.asyncDispose]());
+  const folder = join(root.path, 'crashed');
+  mkdirSync(join(folder, 'db'), { recursive: true });
+  for (const [name, text] of Object.entries(golden.files)) writeFileSync(join(folder, name), unpack(text));
+  writeFileSync(
+    join(folder, 'origin.key'),
+    `${hash('sha256', 'own')}
+`,
+  );
+  return { folder, origin: new OriginLog('own'), segments: golden.segments.map((hex) => Uint8Array.fromHex(hex)) };
+}
+
+/** Starts on the folder, and returns the stored segments and what was logged. */
+async function start(folder, origin, before = async (_log) => {}) {
+  const errors = [];
+  const store = await openNodeStore(folder);
+  assert.equal(store.log.heads()[0]?.size, 1, 'the last commit is unsigned');
+  await before(store.log);
+  await signLastCommit(store.log, folder, pino({}, { write: (line) => errors.push(JSON.parse(line)) }));
+  assert.deepEqual(readUnsigned(store.log.flushed), []);
+  const segments = store.log.segmentsFrom(origin.id, 0, 1e6).map((bytes) => new Uint8Array(bytes));
+  await store.close();
+  assert.deepEqual((await fsck(folder)).problems, []);
+  return { segments, errors };
+}
+
+const damage = (log) => log.maintain((batch) => batch.put('meta', unsignedPlace.key, Uint8Array.of(1)));
+
+const linesOf = (file) =>
+  readFileSync(file, 'utf8')
+    .split('\n')
+    .slice(0, -1)
+    .map((line) => JSON.parse(line));
+
+const preparations = {
+  'a crash': () => {},
+  'a crash and a renamed key': (folder) => renameSync(join(folder, 'origin.key'), join(folder, 'old key')),
+  'a crash, beside a file that cannot be read': (folder) => symlinkSync('loop', join(folder, 'loop')),
+  'a crash and a rebuild': (folder) => rebuildFolder(folder, () => {}),
+  'another crash during the start': async (folder) => (await openNodeStore(folder)).close(),
+};
+for (const [name, prepare] of Object.entries(preparations)) {
+  test(`after ${name}, the last commit gets the bytes with which it was acknowledged`, async (t) => {
+    const { folder, origin, segments } = await crashed(t);
+    await prepare(folder);
+    assert.deepEqual(await start(folder, origin), { segments, errors: [] });
+    assert.equal(existsSync(join(folder, 'set-aside')), false);
+  });
+}
+
+test('if the power fails while the next commit is written, whichever of its sectors is missing', async (t) => {
+  const { folder: whole, origin, segments } = await crashed(t);
+  const journal = unpack(golden.journalWithNextCommit);
+  const end = journal.lastIndexOf('not acknowledged');
+  const sectorBytes = 512;
+  for (let at = end - (end % blockBytes); at < end; at += sectorBytes) {
+    const folder = `${whole}-${at}`;
+    cpSync(whole, folder, { recursive: true });
+    writeFileSync(join(folder, journalNames[0]), Buffer.from(journal).fill(0, at, at + sectorBytes));
+    assert.deepEqual(await start(folder, origin), { segments, errors: [] }, `byte ${at}`);
+  }
+});
+
+test('fsck counts the unsigned entries, and reports if they are damaged', async (t) => {
+  const { folder } = await crashed(t);
+  const { origins, unsigned, problems } = await fsck(folder);
+  assert.deepEqual([origins[0]?.size, unsigned, problems], [1, 2, []]);
+  const store = await openNodeStore(folder);
+  await damage(store.log);
+  await store.close();
+  assert.match((await fsck(folder)).problems.join(), /^Last commit: Unsigned segment/);
+});
+
+test('a commit that is in the log already is not repeated', async (t) => {
+  const { folder, origin, segments } = await crashed(t);
+  const sign = (log) => log.commit([signSegment(readUnsigned(log.flushed), origin.signer, tipsOver(log))]);
+  assert.deepEqual(await start(folder, origin, sign), { segments, errors: [] });
+});
+
+test('without the key, its messages are set aside with their ids', async (t) => {
+  const { folder, origin, segments } = await crashed(t);
+  rmSync(join(folder, 'origin.key'));
+  const started = await start(folder, origin);
+  assert.deepEqual(started.segments, segments.slice(0, 1));
+  const [{ reason, file }] = started.errors;
+  assert.match(reason, /key of its origin/);
+  const again = new OriginLog('own');
+  again.segment(earlier);
+  const id = toHex(again.segment(last).leafHashes.subarray(0, 32));
+  assert.deepEqual(
+    linesOf(file).map((line) => [line.id, line.body, line.idempotencyKey]),
+    [[id, 'the last text', 'once']],
+  );
+});
+
+test('while the key may be in a file that cannot be read, the start fails and changes nothing', async (t) => {
+  const { folder } = await crashed(t);
+  rmSync(join(folder, 'origin.key'));
+  symlinkSync('origin.key', join(folder, 'origin.key'));
+  const store = await openNodeStore(folder);
+  await assert.rejects(signLastCommit(store.log, folder, pino({ enabled: false })), { code: 'DATA_DIR_UNUSABLE' });
+  assert.equal(readUnsigned(store.log.flushed).length, 2);
+  await store.close();
+});
+
+test('if an earlier release has continued the log, its messages are set aside', async (t) => {
+  const { folder, origin } = await crashed(t);
+  const other = new OriginLog('own');
+  other.segment(earlier);
+  const continued = other.segment([{}, {}, {}]);
+  const { segments, errors } = await start(folder, origin, (log) => log.commit([continued]));
+  assert.deepEqual(segments[1], continued.segment.bytes);
+  assert.deepEqual(readdirSync(join(folder, 'set-aside')), [`${origin.id}-1-unsigned.jsonl`]);
+  assert.equal(linesOf(errors[0].file)[0].body, 'the last text');
+});
+
+test('an unsigned segment that is damaged does not prevent the start', async (t) => {
+  const { folder, origin, segments } = await crashed(t);
+  const started = await start(folder, origin, damage);
+  assert.deepEqual(started.segments, segments.slice(0, 1));
+  assert.match(started.errors[0].msg, /damaged/);
+});
+
+test('wiping the files leaves nothing of the unsigned segment', async (t) => {
+  const { folder } = await crashed(t);
+  const store = await openNodeStore(folder);
+  // Keys between those of the journal and the unsigned segment, so that transfers do not change its page.
+  await store.log.maintain((batch) => {
+    for (let i = 0; i < 200; i++) batch.put('meta', Buffer.from(`t${i}`), new Uint8Array(100));
+  });
+  await store.wipe([], t.signal);
+  await store.log.maintain((batch) => batch.delete('meta', unsignedPlace.key));
+  await store.wipe([], t.signal);
+  await store.close();
+  assert.deepEqual(await filesWith(folder, 'the last text'), []);
+});

@@ -1,0 +1,85 @@
+import type { LocalEntry } from '../../replication/wire/archived-record.ts';
+import type { Segment } from '../../replication/wire/segment.ts';
+import { DataDamage, damaged } from '../store/damage.ts';
+import { originAt } from '../store/head-record.ts';
+import { hashOfKey, type Indexes } from '../store/indexes.ts';
+import type { KeyValueReader } from '../store/key-value.ts';
+import { seqKey } from '../store/keys.ts';
+import { entryIn, segmentAt } from '../store/stored-log.ts';
+import { compareMessages } from './postings.ts';
+
+export interface FoundEntry {
+  readonly entry: LocalEntry;
+  readonly segment: Segment;
+}
+
+/**
+ * The message that owns an author's idempotency key: the first one in topic order that has it. All nodes with the same
+ * messages agree on it, whatever the order of arrival. The others are hidden as duplicates. Throws `DataDamage` if one of
+ * them cannot be read.
+ */
+export function ownerOf(
+  reader: KeyValueReader,
+  indexes: Indexes,
+  author: string,
+  idempotencyKey: string,
+): FoundEntry | undefined {
+  const owner = firstOf(carriersOf(reader, indexes, author, idempotencyKey, rethrow));
+  if (owner === undefined || !isHidden(reader, owner.entry)) return owner;
+  // The message that hid it was not found: after a restart, the keys of quarantined entries are not indexed.
+  throw damaged(`The first message of ${author} with the idempotency key ${idempotencyKey} cannot be read now.`);
+}
+
+/** Whether the entry is hidden because another message owns its idempotency key. */
+export function isHidden(reader: KeyValueReader, { origin, seq }: LocalEntry): boolean {
+  return reader.get('hidden', seqKey(origin, seq)) !== undefined;
+}
+
+/** The first message in topic order. */
+export function firstOf<Found extends Pick<FoundEntry, 'entry'>>(carriers: Iterable<Found>): Found | undefined {
+  let first: Found | undefined;
+  for (const carrier of carriers) {
+    if (first === undefined || compareMessages(carrier.entry, first.entry) < 0) first = carrier;
+  }
+  return first;
+}
+
+/**
+ * The messages with an author's idempotency key. May return duplicates. Calls `onDamage` for each message that cannot be
+ * read.
+ */
+export function* carriersOf(
+  reader: KeyValueReader,
+  indexes: Indexes,
+  author: string,
+  idempotencyKey: string,
+  onDamage: (damage: DataDamage) => void,
+): Generator<FoundEntry> {
+  for (const place of indexes.keys.find(reader, hashOfKey(author, idempotencyKey))) {
+    const origin = originAt(reader, place);
+    const found = origin === undefined ? undefined : readEntry(reader, origin, place.seq, onDamage);
+    if (found?.entry.author === author && found.entry.idempotencyKey === idempotencyKey) yield found;
+  }
+}
+
+function readEntry(
+  reader: KeyValueReader,
+  origin: string,
+  seq: number,
+  onDamage: (damage: DataDamage) => void,
+): FoundEntry | undefined {
+  try {
+    const segment = segmentAt(reader, origin, seq);
+    const entry = segment === undefined ? undefined : entryIn(segment, seq);
+    return segment === undefined || entry === undefined ? undefined : { entry, segment };
+  } catch (error) {
+    if (!(error instanceof DataDamage)) throw error;
+    onDamage(error);
+    return undefined;
+  }
+}
+
+/** For `carriersOf`, when every message has to be readable. */
+export function rethrow(damage: DataDamage): never {
+  throw damage;
+}

@@ -1,0 +1,64 @@
+/**
+ * A repeated message ends when a newer one has its key. Erasing that one would remove the only evidence, so a record takes its place. These
+ * records are in the topic of the erasures, where release 0.2.0 skips them as an unknown version.
+ */
+import { groupHeader, repetitionOf } from '@grapevine/shared/contracts/queue-headers.ts';
+import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/log/bytes.ts';
+import { erasuresTopic, recordMark } from '@grapevine/shared/log/internal-topics.ts';
+import { hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
+import type { EntryDraft } from '../../replication/core/entry-draft.ts';
+import type { LocalEntry } from '../../replication/wire/archived-record.ts';
+import type { Views } from './views.ts';
+
+/** Records that erase messages have 1 in this place. */
+const kind = 2;
+/** Earlier messages of a key that are read for one erasure. More than one is needed only if they are for single groups. */
+const maxEarlier = 100;
+const everyGroup = '';
+
+/**
+ * Returns the record that has to be written before the message `id` is erased; undefined if it has replaced no repeated message. Its body is
+ * `0xff · 2 · group u16 length + text`, and for each replaced message `id 32`.
+ */
+export function endRecord(
+  views: Pick<Views, 'message' | 'earlierOfKey'>,
+  requester: string,
+  id: string,
+): EntryDraft | undefined {
+  const replacement = views.message(id)?.entry;
+  if (replacement === undefined || replacement.headers[groupHeader] === everyGroup) return undefined;
+  const ended: string[] = [];
+  for (const earlier of views.earlierOfKey(replacement, maxEarlier)) {
+    if (repetitionOf(earlier.entry.headers) !== undefined) ended.push(earlier.id);
+    // This one replaces all before it, and gets its own record if it is erased.
+    if (earlier.entry.headers[groupHeader] === undefined) break;
+  }
+  if (ended.length === 0) return undefined;
+  const group = new TextEncoder().encode(replacement.headers[groupHeader] ?? everyGroup);
+  const writer = new ByteWriter(4 + group.length + ended.length * hashLength);
+  writer.u8(recordMark);
+  writer.u8(kind);
+  writer.u16(group.length);
+  writer.bytes(group);
+  for (const one of ended) writer.hex(one);
+  const body = writer.finish();
+  return { topic: erasuresTopic, author: requester, contentType: 'application/octet-stream', headers: {}, body };
+}
+
+/** The repeated messages whose replacements were erased. */
+export class EndedRepetitions {
+  /** The id, followed by the group. */
+  readonly #ended = new Set<string>();
+
+  has(id: string, group: string): boolean {
+    return this.#ended.has(id + everyGroup) || this.#ended.has(id + group);
+  }
+
+  /** Ignores entries that are not such records. */
+  add({ topic, body }: LocalEntry): void {
+    if (topic !== erasuresTopic || body?.[0] !== recordMark || body[1] !== kind) return;
+    const reader = new ByteReader(body.subarray(2));
+    const group = reader.utf8(reader.u16());
+    while (reader.remaining > 0) this.#ended.add(toHex(reader.bytes(hashLength)) + group);
+  }
+}

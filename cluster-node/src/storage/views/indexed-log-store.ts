@@ -1,0 +1,222 @@
+import type { SignedHead } from '@grapevine/shared/log/head.ts';
+import { closedLogsTopic, erasuresTopic, schemasTopic } from '@grapevine/shared/log/internal-topics.ts';
+import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
+import type { NodeReader } from '@grapevine/shared/merkle/tree-reader.ts';
+import { ClosedLogs } from '../../replication/closed-logs/closed-logs.ts';
+import type { LocalEntry } from '../../replication/wire/archived-record.ts';
+import { type Segment, segmentFirstSeq } from '../../replication/wire/segment.ts';
+import { lacksBodies } from '../store/archived-segment.ts';
+import { Batch } from '../store/batch.ts';
+import { DataDamage } from '../store/damage.ts';
+import { readHeads, sizeOf } from '../store/head-record.ts';
+import { Indexes } from '../store/indexes.ts';
+import type { KeyValueReader, KeyValueStore } from '../store/key-value.ts';
+import type { CheckedSegment, LogStore, Maintenance } from '../store/log-store.ts';
+import { hasLaterViews, requireSchema } from '../store/schema.ts';
+import { decodeStoredSegment, segmentBytesFrom, treeOf } from '../store/stored-log.ts';
+import { WriteQueue } from '../store/write-queue.ts';
+import { appendSegment } from './append-segment.ts';
+import { buildStates } from './build-states.ts';
+import { eraseAtOnce } from './erase-at-once.ts';
+import { walkForward } from './postings.ts';
+import { RequestedErasures } from './requested-erasures.ts';
+import { SegmentCache } from './segment-cache.ts';
+import { StoredHeads } from './stored-heads.ts';
+import { StoredViews } from './stored-views.ts';
+import { TopicSchemas } from './topic-schemas.ts';
+
+/**
+ * The logs of all origins and their views, in one key-value store. Reads only return flushed data. Only projections also see
+ * transactions that are still being written. So after a failed write, the only state in memory that must be reset is the
+ * indexes' newest records.
+ */
+export class IndexedLogStore implements LogStore {
+  readonly views: StoredViews;
+  readonly flushed: KeyValueReader;
+  readonly #data: KeyValueStore;
+  readonly #hash: TreeHash;
+  readonly #indexes = new Indexes();
+  readonly erasures = new RequestedErasures();
+  readonly schemas = new TopicSchemas();
+  readonly closedLogs: ClosedLogs;
+  readonly #segments: SegmentCache;
+  readonly #writes: WriteQueue;
+  #onDamage: (damage: DataDamage) => void = () => undefined;
+  #restore: (segment: Segment) => Uint8Array | undefined = () => undefined;
+
+  private constructor(data: KeyValueStore, hash: TreeHash) {
+    this.#data = data;
+    this.#hash = hash;
+    this.flushed = data;
+    this.#segments = new SegmentCache(data, hash);
+    this.closedLogs = new ClosedLogs((origin) => sizeOf(data, origin));
+    const heads = new StoredHeads(data, this.closedLogs);
+    this.views = new StoredViews(data, this.#indexes, this.#segments, this.erasures, this.closedLogs, heads);
+    this.#writes = new WriteQueue(data, {
+      projected: (batch) => {
+        const { flushes } = this.#indexes;
+        const headsFlushed = heads.changing(batch);
+        return () => {
+          headsFlushed();
+          this.#indexes.settle(flushes, data);
+          this.views.announce(batch.changesTo('topics'));
+        };
+      },
+      startOver: () => {
+        this.#indexes.load(data);
+        this.erasures.forgetUnflushed();
+        heads.forgetChanging();
+      },
+    });
+  }
+
+  /** Opens the store on `data`, which then belongs to it. Throws `DATA_FORMAT_UNKNOWN` or `DATA_DAMAGED`. */
+  static async open(data: KeyValueStore, hash: TreeHash): Promise<IndexedLogStore> {
+    await requireSchema(data);
+    if (!hasLaterViews(data)) await buildStates(data);
+    const store = new IndexedLogStore(data, hash);
+    store.#indexes.load(data);
+    store.#loadRecords();
+    return store;
+  }
+
+  heads(): SignedHead[] {
+    return readHeads(this.flushed).map(({ head }) => head);
+  }
+
+  commit(segments: readonly CheckedSegment[]): Promise<void> {
+    const bytes = segments.reduce((sum, { segment }) => sum + segment.bytes.length, 0);
+    return this.#enqueue(bytes, (batch, { resolve, reject }) => {
+      const error = gapError(batch, segments);
+      if (error !== undefined) return () => reject(new RangeError(error));
+      for (const checked of segments) appendSegment(batch, this.#indexes, checked);
+      const rewritten = this.#eraseAtOnce(batch, segments);
+      return () => {
+        for (const key of rewritten) this.#segments.forget(key);
+        for (const checked of segments) {
+          this.erasures.committed(checked);
+          this.schemas.committed(checked);
+          this.closedLogs.committed(checked.segment.origin, checked.entries);
+        }
+        resolve();
+      };
+    });
+  }
+
+  maintain<Result>(change: Maintenance<Result>): Promise<Result> {
+    return this.#enqueue<Result>(0, (batch, { resolve, reject }) => {
+      // Use a separate batch: if `change` throws, none of its changes may be written with the others.
+      const own = new Batch(batch);
+      const { flushes } = this.#indexes;
+      try {
+        const result = change(own, this.#indexes);
+        const changes = own.changes();
+        for (const one of changes) batch.add(one);
+        return () => {
+          for (const { table, key } of changes) if (table === 'segments') this.#segments.forget(key);
+          // A repaired segment may contain records that could not be read before, and a log that was cut has lost some.
+          if (changes.some(({ table }) => table === 'quarantine' || table === 'heads')) this.#loadRecords();
+          resolve(result);
+        };
+      } catch (error) {
+        if (this.#indexes.flushes > flushes) this.#indexes.keepFlushed(own, batch);
+        return () => reject(asError(error));
+      }
+    });
+  }
+
+  segmentsFrom(origin: string, seq: number, maxBytes: number): Uint8Array[] {
+    const segments: Uint8Array[] = [];
+    let bytes = 0;
+    try {
+      for (const stored of segmentBytesFrom(this.flushed, origin, seq)) {
+        const segment = lacksBodies(stored)
+          ? this.#restore(decodeStoredSegment(origin, segmentFirstSeq(stored), stored))
+          : stored;
+        if (segment === undefined) break;
+        bytes += segment.length;
+        if (segments.length > 0 && bytes > maxBytes) break;
+        segments.push(segment);
+      }
+    } catch (error) {
+      if (!(error instanceof DataDamage)) throw error;
+      this.#onDamage(error);
+    }
+    return segments;
+  }
+
+  tree(origin: string): NodeReader {
+    return treeOf(this.flushed, origin);
+  }
+
+  restoreWith(restore: (segment: Segment) => Uint8Array | undefined): void {
+    this.#restore = restore;
+  }
+
+  onDamage(listener: (damage: DataDamage) => void): void {
+    this.#onDamage = listener;
+  }
+
+  /** Waits for pending writes, then closes. */
+  async close(): Promise<void> {
+    await this.#writes.idle();
+    await this.#data.close();
+  }
+
+  /** Returns the keys of segments that it changed. */
+  #eraseAtOnce(batch: Batch, segments: readonly CheckedSegment[]): Uint8Array[] {
+    for (const { entries } of segments) this.erasures.writing(entries);
+    // Most clusters have never erased a message.
+    if (!this.erasures.any) return [];
+    const own = new Batch(batch);
+    const isRequested = (id: string): boolean => this.erasures.isRequested(id);
+    eraseAtOnce({ batch: own, indexes: this.#indexes, hash: this.#hash, isRequested }, segments);
+    const changes = own.changes();
+    for (const change of changes) batch.add(change);
+    return changes.flatMap(({ table, key }) => (table === 'segments' ? [key] : []));
+  }
+
+  #loadRecords(): void {
+    for (const entry of this.#entriesOf(erasuresTopic)) this.erasures.add(entry, false);
+    this.schemas.load(this.#entriesOf(schemasTopic));
+    this.closedLogs.load(this.#entriesOf(closedLogsTopic));
+  }
+
+  *#entriesOf(topic: string): Generator<LocalEntry> {
+    for (const { origin, firstSeq, seq } of walkForward(this.flushed, topic)) {
+      try {
+        const record = this.#segments.entry(origin, firstSeq, seq);
+        if (record !== undefined) yield record.entry;
+      } catch (error) {
+        // The repair of the segment adds it again.
+        if (!(error instanceof DataDamage)) throw error;
+      }
+    }
+  }
+
+  #enqueue<Result>(
+    bytes: number,
+    project: (batch: Batch, caller: PromiseWithResolvers<Result>) => () => void,
+  ): Promise<Result> {
+    const caller = Promise.withResolvers<Result>();
+    this.#writes.add(bytes, (batch) => project(batch, caller), caller.reject);
+    return caller.promise;
+  }
+}
+
+/** Returns an error text if `segments` leave a gap or overlap (invariant D3). */
+function gapError(batch: Batch, segments: readonly CheckedSegment[]): string | undefined {
+  const sizes = new Map<string, number>();
+  for (const { segment } of segments) {
+    const size = sizes.get(segment.origin) ?? sizeOf(batch, segment.origin);
+    if (segment.firstSeq !== size) {
+      return `Expected a segment of ${segment.origin} that starts at ${size}, found ${segment.firstSeq}.`;
+    }
+    sizes.set(segment.origin, segment.head.size);
+  }
+  return undefined;
+}
+
+function asError(thrown: unknown): Error {
+  return thrown instanceof Error ? thrown : new Error(String(thrown));
+}

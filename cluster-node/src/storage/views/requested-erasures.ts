@@ -1,0 +1,142 @@
+import type { ErasedMessage } from '@grapevine/shared/contracts/node-api.ts';
+import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/log/bytes.ts';
+import { erasuresTopic, recordMark } from '@grapevine/shared/log/internal-topics.ts';
+import { hashAt, hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
+import type { EntryDraft } from '../../replication/core/entry-draft.ts';
+import type { LocalEntry } from '../../replication/wire/archived-record.ts';
+import type { CheckedSegment } from '../store/log-store.ts';
+import { EndedRepetitions } from './ended-repetitions.ts';
+import type { Views } from './views.ts';
+
+const version = 1;
+const textEncoder = new TextEncoder();
+/** The id, and the length and name of the topic. */
+const maxItemBytes = hashLength + 1 + 255;
+
+/** Returns a record that erases messages. Its body is `0xff · version u8 = 1`, and for each `id 32 · topic u8 length + text`. */
+export function erasureRecord(requester: string, messages: readonly ErasedMessage[]): EntryDraft {
+  const writer = new ByteWriter(2 + messages.length * maxItemBytes);
+  writer.u8(recordMark);
+  writer.u8(version);
+  for (const { id, topic } of messages) {
+    const name = textEncoder.encode(topic);
+    writer.hex(id);
+    writer.u8(name.length);
+    writer.bytes(name);
+  }
+  const body = writer.finish();
+  return { topic: erasuresTopic, author: requester, contentType: 'application/octet-stream', headers: {}, body };
+}
+
+/**
+ * Returns what a request to erase the messages `ids` has to name: they and their copies. A copy has the same text, and would be shown as
+ * soon as the message that hides it is erased. There is at most one for each node that accepted the message.
+ */
+export function withCopies(views: Pick<Views, 'copiesOf' | 'topicOfMessage'>, ids: readonly string[]): ErasedMessage[] {
+  const all = new Set(ids.flatMap((id) => views.copiesOf(id)));
+  return Array.from(all, (id) => ({ id, topic: views.topicOfMessage(id) ?? '' }));
+}
+
+/** Returns the messages that a record erases; none if the entry is not such a record. */
+export function erasedBy({ topic, body }: LocalEntry): ErasedMessage[] {
+  if (topic !== erasuresTopic || body?.[0] !== recordMark || body[1] !== version) return [];
+  const reader = new ByteReader(body.subarray(2));
+  const messages: ErasedMessage[] = [];
+  while (reader.remaining > 0) {
+    messages.push({ id: toHex(reader.bytes(hashLength)), topic: reader.utf8(reader.u8()) });
+  }
+  return messages;
+}
+
+export interface DueErasure {
+  readonly id: string;
+  /** Whether the request arrived since the start. Its text may be on disk even if the body is no longer in the store. */
+  readonly isNew: boolean;
+}
+
+/**
+ * The messages whose erasure was requested. Reads leave them out as soon as the request is flushed. `Eraser` then removes their bodies,
+ * also of those that arrive later, for example from a node that was away.
+ */
+export class RequestedErasures {
+  /** The topics of the messages, by id. */
+  readonly #topics = new Map<string, string>();
+  /** Ids in requests that are being written. */
+  readonly #unflushed = new Set<string>();
+  /** Messages whose bodies may be in the store. */
+  readonly #due: DueErasure[] = [];
+  readonly endedRepetitions = new EndedRepetitions();
+  /** Called when a message became due. */
+  onDue: () => void = () => {};
+
+  get ids(): Iterable<string> {
+    return this.#topics.keys();
+  }
+
+  get size(): number {
+    return this.#topics.size;
+  }
+
+  has(id: string): boolean {
+    // Every message that is read is looked up here, and most clusters have never erased one.
+    return this.#topics.size > 0 && this.#topics.has(id);
+  }
+
+  /** Whether any erasure was requested, also in entries that are being written. */
+  get any(): boolean {
+    return this.#topics.size + this.#unflushed.size > 0;
+  }
+
+  /** Like `has`, but also true for requests that are being written. */
+  isRequested(id: string): boolean {
+    return this.has(id) || this.#unflushed.has(id);
+  }
+
+  /** Notes entries that are being written. */
+  writing(entries: CheckedSegment['entries']): void {
+    for (const entry of entries) {
+      if (entry?.topic === erasuresTopic) for (const { id } of erasedBy(entry)) this.#unflushed.add(id);
+    }
+  }
+
+  /** Forgets the entries that were being written, because the write has failed. */
+  forgetUnflushed(): void {
+    this.#unflushed.clear();
+  }
+
+  /** Returns the topic that the message was in; undefined if it is not known, or if nobody requested the erasure. */
+  topicOf(id: string): string | undefined {
+    return this.#topics.get(id) || undefined;
+  }
+
+  /** Adds the messages that `entry` erases, if it is an erasure record. `isNew` is false for records from before the start. */
+  add(entry: LocalEntry, isNew: boolean): void {
+    this.endedRepetitions.add(entry);
+    for (const { id, topic } of erasedBy(entry)) {
+      if (topic !== '' || !this.#topics.has(id)) this.#topics.set(id, topic);
+      this.#unflushed.delete(id);
+      this.#addDue({ id, isNew });
+    }
+  }
+
+  /** Notes a segment that was committed: it may contain erasure records, and messages that were erased before they arrived. */
+  committed({ entries, leafHashes }: Pick<CheckedSegment, 'entries' | 'leafHashes'>): void {
+    for (const [i, entry] of entries.entries()) {
+      if (entry === undefined) continue;
+      if (entry.topic === erasuresTopic) this.add(entry, true);
+      if (this.#topics.size === 0) continue;
+      const id = toHex(hashAt(leafHashes, i));
+      if (this.#topics.has(id)) this.#addDue({ id, isNew: true });
+    }
+  }
+
+  /** Returns at most `limit` messages that are due, and forgets that they are. */
+  takeDue(limit: number): DueErasure[] {
+    return this.#due.splice(0, limit);
+  }
+
+  #addDue(erasure: DueErasure): void {
+    this.#due.push(erasure);
+    this.onDue();
+  }
+}

@@ -1,0 +1,134 @@
+/** Checks the views of one segment and repairs them. */
+import { equalBytes } from '@grapevine/shared/log/bytes.ts';
+import { hashAt } from '@grapevine/shared/merkle/tree-hash.ts';
+import type { LocalEntry } from '../../replication/wire/archived-record.ts';
+import { entryLength } from '../../replication/wire/segment.ts';
+import type { Batch } from '../store/batch.ts';
+import { hashOfKey, type Indexes } from '../store/indexes.ts';
+import type { KeyValueReader } from '../store/key-value.ts';
+import { type PostingPlace, postingKey, seqKey, seqOfKey } from '../store/keys.ts';
+import type { CheckedSegment } from '../store/log-store.ts';
+import type { Place } from '../store/place-record.ts';
+import { carriersOf, firstOf } from './duplicates.ts';
+import { encodePosting } from './postings.ts';
+import { hiddenMark } from './projection.ts';
+import { postingPlaceOf } from './topic-postings.ts';
+import { addToState, isInState } from './topic-state.ts';
+
+/** A record of the views that does not match the log. */
+export type ViewFinding =
+  /** The entry at `place` is missing from the index of ids or of idempotency keys. */
+  | { readonly kind: 'index'; readonly index: 'ids' | 'keys'; readonly hash: Uint8Array; readonly place: Place }
+  /** An entry is wrongly marked as hidden, or wrongly not marked. `isHidden` is the correct state. */
+  | { readonly kind: 'mark'; readonly seq: number; readonly isHidden: boolean }
+  /** The posting of a topic is missing or wrong; `posting` is the correct one. */
+  | { readonly kind: 'posting'; readonly topic: string; readonly place: PostingPlace; readonly posting: Uint8Array }
+  /** The state of the entry's topic has missing or wrong records about it. */
+  | { readonly kind: 'state'; readonly entry: LocalEntry; readonly firstSeq: number };
+
+/** An entry that is visible in its topic. */
+export interface VisibleEntry {
+  readonly entry: LocalEntry;
+  readonly id: Uint8Array;
+  /** Length of its canonical bytes. */
+  readonly bytes: number;
+}
+
+export interface SegmentViews {
+  readonly findings: readonly ViewFinding[];
+  readonly visible: readonly VisibleEntry[];
+  /** Number of topics with visible entries. */
+  readonly topics: number;
+  /** Number of entries that should be hidden. */
+  readonly hidden: number;
+}
+
+/**
+ * Compares the views with a sound segment of the origin with this ordinal. Without `indexes`, it skips lookups, which take
+ * most of the time, and assumes that the marks for hidden entries are correct. It also trusts the mark of an entry if the
+ * owner of its idempotency key is unknown, because another message with the key cannot be read.
+ */
+export function checkSegmentViews(
+  reader: KeyValueReader,
+  indexes: Indexes | undefined,
+  { segment, entries, leafHashes }: Omit<CheckedSegment, 'nodes'>,
+  ordinal: number,
+): SegmentViews {
+  const { origin, firstSeq, head } = segment;
+  const findings: ViewFinding[] = [];
+  const visible: VisibleEntry[] = [];
+  const byTopic = new Map<string, number[]>();
+  const marks = { from: seqKey(origin, firstSeq), to: seqKey(origin, head.size) };
+  const marked = new Set(Array.from(reader.range('hidden', marks), ([key]) => seqOfKey(key)));
+  let hidden = 0;
+  const requireIndexed = (index: 'ids' | 'keys', hash: Uint8Array, place: Place): void => {
+    const found = indexes?.[index].find(reader, hash);
+    if (found === undefined || found.some((one) => one.ordinal === ordinal && one.seq === place.seq)) return;
+    findings.push({ kind: 'index', index, hash, place });
+  };
+  for (const [i, entry] of entries.entries()) {
+    const place = { ordinal, seq: firstSeq + i };
+    const id = hashAt(leafHashes, i);
+    requireIndexed('ids', id, place);
+    if (entry?.idempotencyKey !== undefined) {
+      requireIndexed('keys', hashOfKey(entry.author, entry.idempotencyKey), place);
+    }
+    const losesKey = entry?.idempotencyKey === undefined ? false : indexes && losesItsKey(reader, indexes, entry);
+    const isHidden = losesKey ?? marked.has(place.seq);
+    if (isHidden !== marked.has(place.seq)) findings.push({ kind: 'mark', seq: place.seq, isHidden });
+    if (isHidden) hidden += 1;
+    if (entry === undefined || isHidden) continue;
+    if (!isInState(reader, entry, firstSeq)) findings.push({ kind: 'state', entry, firstSeq });
+    const records = byTopic.get(entry.topic);
+    if (records === undefined) byTopic.set(entry.topic, [i]);
+    else records.push(i);
+    visible.push({ entry, id, bytes: entryLength(segment, entry.seq) });
+  }
+  const place = postingPlaceOf(segment);
+  for (const [topic, records] of byTopic) {
+    const bytes = records.reduce((sum, record) => sum + entryLength(segment, firstSeq + record), 0);
+    const posting = encodePosting(bytes, records);
+    const posted = reader.get('postings', postingKey(topic, place));
+    if (posted === undefined || !equalBytes(posted, posting)) findings.push({ kind: 'posting', topic, place, posting });
+  }
+  return { findings, visible, topics: byTopic.size, hidden };
+}
+
+/**
+ * Corrects the findings of `checkSegmentViews` in the same state of the store. Does not change the totals of topics, because
+ * only a recount shows whether they were computed from correct or wrong records (see `topic-count.ts`).
+ */
+export function repairSegmentViews(
+  batch: Batch,
+  indexes: Indexes,
+  origin: string,
+  findings: readonly ViewFinding[],
+): void {
+  // Each finding may need a record in both indexes.
+  indexes.reserve(batch, findings.length);
+  for (const finding of findings) {
+    if (finding.kind === 'index') indexes[finding.index].add(finding.hash, finding.place);
+    else if (finding.kind === 'posting')
+      batch.put('postings', postingKey(finding.topic, finding.place), finding.posting);
+    else if (finding.kind === 'state') addToState(batch, finding.entry, finding.firstSeq);
+    else if (finding.isHidden) batch.put('hidden', seqKey(origin, finding.seq), hiddenMark);
+    else batch.delete('hidden', seqKey(origin, finding.seq));
+  }
+  // After a restart, the indexes read only entries newer than their last flush. These entries may be older.
+  if (findings.some(({ kind }) => kind === 'index')) indexes.flush(batch);
+}
+
+/** Whether another message owns the entry's idempotency key. Returns undefined if a possible owner cannot be read. */
+function losesItsKey(reader: KeyValueReader, indexes: Indexes, entry: LocalEntry): boolean | undefined {
+  const { author, idempotencyKey, origin, seq } = entry;
+  if (idempotencyKey === undefined) return false;
+  let isComplete = true;
+  const onDamage = (): void => {
+    isComplete = false;
+  };
+  // Add the entry itself, since a damaged index may not return it.
+  const carriers = [...carriersOf(reader, indexes, author, idempotencyKey, onDamage)].map((found) => found.entry);
+  const owner = firstOf([...carriers, entry].map((one) => ({ entry: one })));
+  if (!isComplete) return undefined;
+  return owner?.entry.origin !== origin || owner.entry.seq !== seq;
+}

@@ -1,0 +1,17 @@
+import type { Entry } from '@grapevine/shared/log/entry.ts';
+import type { LocalEntry } from '../../replication/wire/archived-record.ts';
+
+/** An entry with its id, which is the leaf hash in hex. */
+export interface StoredEntry {
+  readonly id: string;
+  readonly entry: LocalEntry;
+}
+
+/** A stored entry with its body. */
+export interface CompleteEntry extends StoredEntry {
+  readonly entry: Entry;
+}
+
+export function isComplete(item: StoredEntry): item is CompleteEntry {
+  return item.entry.body !== undefined;
+}

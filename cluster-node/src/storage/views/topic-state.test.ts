@@ -1,0 +1,81 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { OriginLog, startHlc } from '@grapevine/test/fixtures/origin-log.ts';
+import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
+import type { CheckedSegment } from '../store/log-store.ts';
+import { segmentFrom } from '../store/stored-log.ts';
+import { eraseEntries } from './erasure.ts';
+import { MemoryLogStore } from './memory-log-store.fixture.ts';
+import type { PageQuery } from './views.ts';
+
+async function storeWith(...segments: readonly CheckedSegment[]): Promise<MemoryLogStore> {
+  const store = await MemoryLogStore.open(nodeTreeHash);
+  for (const segment of segments) await store.log.commit([segment]);
+  return store;
+}
+
+/** The state as `key=body`, oldest first. */
+function stateOf({ log }: MemoryLogStore, query: Partial<PageQuery> = {}): string[] {
+  const page = log.views.page({ topic: 'news', limit: 99, direction: 'forward', newestPerKey: true, ...query });
+  return page.items.map(({ entry }) => `${entry.key}=${Buffer.from(entry.body)}`);
+}
+
+async function erase({ log }: MemoryLogStore, { segment }: CheckedSegment, seq: number): Promise<void> {
+  await log.maintain((batch, indexes) => {
+    const stored = segmentFrom(batch, segment.origin, segment.firstSeq);
+    eraseEntries(batch, indexes, nodeTreeHash, stored, [seq]);
+  });
+}
+
+test('the state has the newest message of each key, in topic order, and no others', async () => {
+  const store = await storeWith(
+    new OriginLog('a').segment([
+      { key: 'x', body: '1' },
+      { key: 'y', body: '1' },
+      { body: 'without a key' },
+      { key: 'x', body: '2' },
+      { key: 'z', body: '1', topic: 'other' },
+    ]),
+  );
+  assert.deepEqual(stateOf(store), ['y=1', 'x=2']);
+  assert.deepEqual(stateOf(store, { direction: 'backward', limit: 1 }), ['x=2']);
+  assert.deepEqual(stateOf(store, { filter: { key: 'y' } }), ['y=1']);
+  assert.deepEqual(stateOf(store, { filter: { author: 'bob' } }), []);
+  assert.deepEqual(stateOf(store, { topic: 'other' }), ['z=1']);
+});
+
+test('an empty body ends a key until it is published again', async () => {
+  const origin = new OriginLog('a');
+  const store = await storeWith(origin.segment([{ key: 'x', body: '1' }]), origin.segment([{ key: 'x', body: '' }]));
+  assert.deepEqual(stateOf(store), []);
+  assert.deepEqual(stateOf(store, { filter: { key: 'x' } }), []);
+  await store.log.commit([origin.segment([{ key: 'x', body: '2' }])]);
+  assert.deepEqual(stateOf(store), ['x=2']);
+});
+
+test('a message that arrives late does not replace a newer one, nor bring an ended key back', async () => {
+  const [late, other] = [new OriginLog('a'), new OriginLog('b', startHlc + 100n)];
+  const store = await storeWith(
+    other.segment([
+      { key: 'x', body: 'new' },
+      { key: 'ended', body: '' },
+    ]),
+    late.segment([
+      { key: 'x', body: 'old' },
+      { key: 'ended', body: 'old' },
+      { key: 'y', body: 'only' },
+    ]),
+  );
+  assert.deepEqual(stateOf(store), ['y=only', 'x=new']);
+});
+
+test('after the newest message was erased, the next older one is the state', async () => {
+  const segment = new OriginLog('a').segment(['1', '2', '3', ''].map((body) => ({ key: 'x', body })));
+  const store = await storeWith(segment);
+  const found = [stateOf(store)];
+  for (const seq of [3, 1, 2, 0]) {
+    await erase(store, segment, seq);
+    found.push(stateOf(store));
+  }
+  assert.deepEqual(found, [[], ['x=3'], ['x=3'], ['x=1'], []]);
+});

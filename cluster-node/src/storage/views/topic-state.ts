@@ -1,0 +1,180 @@
+/**
+ * The state of a topic: the newest message of each key, by topic order. A message with a key and an empty body ends the key, so
+ * that it is not part of the state until another message has it. Only visible messages count. So nodes with the same messages have the same
+ * state, whatever the order in which these arrived.
+ *
+ * The view also lists the older messages of each key: one of them becomes the newest if the newest is erased, and retention can find what newer
+ * messages replaced.
+ */
+import { equalBytes } from '@grapevine/shared/log/bytes.ts';
+import type { LocalEntry } from '../../replication/wire/archived-record.ts';
+import type { Batch } from '../store/batch.ts';
+import { unlessDamaged } from '../store/damage.ts';
+import type { KeyValueReader } from '../store/key-value.ts';
+import { compareMessages, type PostedMessage, type TopicPlace } from './postings.ts';
+import {
+  decodeNewest,
+  decodePlaced,
+  decodeRecord,
+  encodeNewest,
+  encodeRest,
+  type KeyedMessage,
+  type KeyedRecord,
+  type KeyOfTopic,
+  keyOfTopic,
+  newestIn,
+  newestKey,
+  olderIn,
+  olderKey,
+  olderOf,
+  shownBetween,
+  shownKey,
+} from './state-records.ts';
+
+const maxHlc = 2n ** 64n - 1n;
+
+/** Adds a message that became visible. Does nothing if it is already there, or has no key. `firstSeq` is that of its segment. */
+export function addToState(batch: Batch, entry: LocalEntry, firstSeq: number): void {
+  if (entry.key !== undefined) addKeyed(batch, keyOfTopic(entry.topic, entry.key), keyedMessage(entry, firstSeq));
+}
+
+/** Like `addToState`, for a message of which only the records are known. */
+export function addKeyed(batch: Batch, key: KeyOfTopic, message: KeyedMessage): void {
+  // Damaged views must not block new messages. The scrub corrects them.
+  const newest = unlessDamaged(() => readNewest(batch, key));
+  const order = newest === undefined ? 1 : compareMessages(message, newest);
+  if (order < 0) {
+    batch.put('meta', olderKey(key, message), encodeRest(message));
+    return;
+  }
+  if (newest !== undefined && order > 0) {
+    batch.put('meta', olderKey(key, newest), encodeRest(newest));
+    if (!newest.endsKey) batch.delete('meta', shownKey(key.topic, newest));
+  }
+  putNewest(batch, key, message);
+}
+
+/** Removes a message that is no longer visible. If it was the newest of its key, the next older one takes its place. */
+export function removeFromState(batch: Batch, entry: LocalEntry): void {
+  if (entry.key !== undefined) removeKeyed(batch, keyOfTopic(entry.topic, entry.key), entry);
+}
+
+export function removeKeyed(batch: Batch, key: KeyOfTopic, place: TopicPlace): void {
+  const newest = readNewest(batch, key);
+  if (newest === undefined || compareMessages(place, newest) !== 0) {
+    batch.delete('meta', olderKey(key, place));
+    return;
+  }
+  batch.delete('meta', shownKey(key.topic, newest));
+  const [next] = batch.range('meta', { ...olderOf(key), reverse: true });
+  if (next === undefined) {
+    batch.delete('meta', newestKey(key));
+    return;
+  }
+  const message = decodePlaced(...next);
+  batch.delete('meta', olderKey(key, message));
+  putNewest(batch, key, message);
+}
+
+/** Removes the messages of `topic` that `isLost` selects, whose keys are unknown. Reads all records of the topic. */
+export function forgetInState(batch: Batch, topic: string, isLost: (message: KeyedMessage) => boolean): void {
+  const lost: KeyedRecord[] = [];
+  for (const range of [newestIn(topic), olderIn(topic)]) {
+    for (const record of batch.range('meta', range)) {
+      const found = decodeRecord(...record);
+      if (found.kind !== 'shown' && isLost(found.message)) lost.push(found);
+    }
+  }
+  for (const { key, message } of lost) removeKeyed(batch, key, message);
+}
+
+/** The newest message of a key, also if it ends the key. */
+export function readNewest(reader: KeyValueReader, key: KeyOfTopic): KeyedMessage | undefined {
+  const value = reader.get('meta', newestKey(key));
+  return value === undefined ? undefined : decodeNewest(value);
+}
+
+/** Whether the view has the correct records about a visible entry. */
+export function isInState(reader: KeyValueReader, entry: LocalEntry, firstSeq: number): boolean {
+  if (entry.key === undefined) return true;
+  const key = keyOfTopic(entry.topic, entry.key);
+  const message = keyedMessage(entry, firstSeq);
+  const has = (record: Uint8Array, value: Uint8Array | undefined): boolean => {
+    const found = reader.get('meta', record);
+    return value === undefined || found === undefined ? found === value : equalBytes(found, value);
+  };
+  const newest = unlessDamaged(() => readNewest(reader, key));
+  const order = newest === undefined ? 1 : compareMessages(message, newest);
+  if (order < 0) return has(olderKey(key, message), encodeRest(message));
+  const shown = message.endsKey ? undefined : encodeRest(message);
+  return order === 0 && has(newestKey(key), encodeNewest(message)) && has(shownKey(entry.topic, message), shown);
+}
+
+/** Whether no newer message has the entry's key. False for an entry without a key. */
+export function isNewestOfKey(reader: KeyValueReader, entry: LocalEntry): boolean {
+  const newest = entry.key === undefined ? undefined : readNewest(reader, keyOfTopic(entry.topic, entry.key));
+  return newest !== undefined && compareMessages(newest, entry) === 0;
+}
+
+/** The visible messages of a key, newest first. */
+export function* walkKey(reader: KeyValueReader, key: KeyOfTopic): Generator<KeyedMessage> {
+  const newest = readNewest(reader, key);
+  if (newest !== undefined) yield newest;
+  for (const record of reader.range('meta', { ...olderOf(key), reverse: true })) yield decodePlaced(...record);
+}
+
+/** The visible messages that have the key of `entry` and come before it, newest first. */
+export function placesBefore(reader: KeyValueReader, entry: LocalEntry, limit: number): KeyedMessage[] {
+  if (entry.key === undefined) return [];
+  const key = keyOfTopic(entry.topic, entry.key);
+  const places: KeyedMessage[] = [];
+  const range = { from: olderOf(key).from, to: olderKey(key, entry), reverse: true };
+  for (const record of reader.range('meta', range)) if (places.push(decodePlaced(...record)) === limit) break;
+  return places;
+}
+
+export interface StateWalk {
+  readonly forward: boolean;
+  /** Exclusive. */
+  readonly from?: TopicPlace | undefined;
+  /** Only the newest message of this key. */
+  readonly key?: string | undefined;
+}
+
+/** The state of `topic` after `from` in topic order, or before it in reverse order. */
+export function* walkState(
+  reader: KeyValueReader,
+  topic: string,
+  { forward, from, key }: StateWalk,
+): Generator<PostedMessage> {
+  for (const message of key === undefined ? walkShown(reader, topic, forward, from) : shownOf(reader, topic, key)) {
+    const order = from === undefined ? 0 : compareMessages(message, from);
+    if (from === undefined || (forward ? order > 0 : order < 0)) yield message;
+  }
+}
+
+/** Starts with the first message that has the clock value of `from`. */
+function* walkShown(
+  reader: KeyValueReader,
+  topic: string,
+  forward: boolean,
+  from: TopicPlace | undefined,
+): Generator<KeyedMessage> {
+  const hlc = from === undefined || from.hlc < 0n ? undefined : from.hlc;
+  const range = forward ? shownBetween(topic, hlc ?? 0n, maxHlc) : shownBetween(topic, 0n, hlc ?? maxHlc);
+  for (const record of reader.range('meta', { ...range, reverse: !forward })) yield decodePlaced(...record);
+}
+
+function shownOf(reader: KeyValueReader, topic: string, key: string): readonly KeyedMessage[] {
+  const newest = readNewest(reader, keyOfTopic(topic, key));
+  return newest === undefined || newest.endsKey ? [] : [newest];
+}
+
+function putNewest(batch: Batch, key: KeyOfTopic, message: KeyedMessage): void {
+  batch.put('meta', newestKey(key), encodeNewest(message));
+  if (!message.endsKey) batch.put('meta', shownKey(key.topic, message), encodeRest(message));
+}
+
+function keyedMessage({ hlc, origin, seq, body }: LocalEntry, firstSeq: number): KeyedMessage {
+  return { hlc, origin, seq, firstSeq, endsKey: body?.length === 0 };
+}

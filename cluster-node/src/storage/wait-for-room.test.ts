@@ -1,0 +1,15 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { recordingLog } from '../../../test/fixtures/recording-log.ts';
+import { waitForRoom } from './wait-for-room.ts';
+
+test('a step of the start is repeated while the disk is full, but not after another error', async () => {
+  const errors = [new GrapevineError('DISK_FULL', 'full'), new GrapevineError('DATA_DAMAGED', 'damaged')];
+  const { log, lines } = recordingLog();
+  await assert.rejects(
+    waitForRoom(() => Promise.reject(errors.shift()), log),
+    { code: 'DATA_DAMAGED' },
+  );
+  assert.match(lines.join(), /the start continues when the disk has free space/);
+});

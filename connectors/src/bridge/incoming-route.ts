@@ -1,0 +1,127 @@
+import type { Grapevine } from '@grapevine/client/connect.ts';
+import type { IncomingConfig } from '@grapevine/shared/config/schema.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Random } from '@grapevine/shared/ports/random.ts';
+import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
+import type { Logger } from 'pino';
+import { clusterName } from './cluster-name.ts';
+import { CopyIntents } from './copy-intents.ts';
+import { InOrderPublisher } from './in-order-publisher.ts';
+import { IncomingDrafts } from './incoming-drafts.ts';
+import type { RouteMetrics } from './route-metrics.ts';
+import { RouteRun } from './route-run.ts';
+import type { Health } from './route-state.ts';
+import { type Progress, progressAt, SavedPosition } from './saved-position.ts';
+import type { Copied, Source, Start } from './source.ts';
+
+export interface IncomingPorts {
+  readonly grapevine: Pick<Grapevine, 'messages' | 'publish' | 'publishAll'>;
+  /** Connects to the other system. */
+  readonly openSource: (start: Start) => Promise<Source>;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly metrics: RouteMetrics;
+  readonly logger: Logger;
+}
+
+export interface IncomingReport {
+  readonly name: string;
+  readonly direction: 'in';
+  readonly state: Health['state'];
+  /** Why it is failing. */
+  readonly reason?: string;
+  /** Everything up to here is copied. */
+  readonly position?: string;
+}
+
+/**
+ * Publishes the messages of another system in their order, until it is stopped. Each message has an idempotency key made from its position,
+ * so that none is stored twice.
+ */
+export class IncomingRoute implements Stoppable {
+  readonly name: string;
+  readonly #config: IncomingConfig;
+  readonly #ports: IncomingPorts;
+  readonly #run: RouteRun;
+  readonly #intents: CopyIntents;
+  /** Where a new route begins. */
+  #start: Start;
+  #progress: Progress | undefined;
+
+  /** Starts immediately. */
+  constructor(name: string, config: IncomingConfig, ports: IncomingPorts) {
+    this.name = name;
+    this.#config = config;
+    this.#ports = ports;
+    this.#intents = new CopyIntents(`bridge/${name}`);
+    this.#start = startOf(config.start);
+    this.#run = new RouteRun(name, ports, (run) => this.#copy(run));
+  }
+
+  async report(): Promise<IncomingReport> {
+    const position = this.#progress === undefined ? {} : { position: this.#progress.position };
+    return { name: this.name, direction: 'in', ...this.#run.state.health, ...position };
+  }
+
+  stop(): Promise<void> {
+    return this.#run.stop();
+  }
+
+  async #copy(run: RouteRun): Promise<void> {
+    const { signal } = run;
+    const { grapevine, openSource, clock, metrics, logger } = this.#ports;
+    const start = this.#start;
+    // If this attempt fails, the next one copies what arrives in the meantime.
+    if (start === 'new') this.#start = new Date(clock.wallMs());
+    const cluster = await clusterName(grapevine, clock.wallMs());
+    const topic = `bridge/${this.name}`;
+    const saved = await SavedPosition.read(topic, grapevine, clock);
+    const before = saved.resume(this.#progress);
+    const hasLostCopied = await this.#hasLost(await this.#intents.readAfter(before, grapevine));
+    const source = await openSource(before ?? start);
+    // A source that waits for messages ends its wait when it is closed.
+    const close = (): void => void source.close().catch(() => undefined);
+    signal.addEventListener('abort', close);
+    try {
+      const publisher = new InOrderPublisher(topic, this.#config, grapevine, logger);
+      const advance = async (progress: Progress): Promise<void> => {
+        await publisher.publishOwn(saved.drafts(progress), signal);
+        this.#progress = progress;
+      };
+      let progress = progressAt(source, before, source.isRenumbered || hasLostCopied);
+      await advance(progress);
+      const drafts = new IncomingDrafts(progress, this.#config.topic, cluster);
+      for (let reading = source.next(); !signal.aborted; ) {
+        const messages = await reading;
+        // The next messages arrive while these are published.
+        reading = source.next();
+        reading.catch(() => undefined);
+        const publications = drafts.draftsOf(messages);
+        await publisher.publishOwn(this.#intents.drafts(progress, messages.at(-1)), signal);
+        const rejected = await publisher.publish(publications, signal);
+        metrics.count(this.name, 'copied', publications.length - rejected);
+        metrics.count(this.name, 'rejected', rejected);
+        metrics.count(this.name, 'returned', messages.length - publications.length);
+        const { position, mark } = messages.at(-1) ?? progress;
+        progress = { ...progress, position, mark };
+        await advance(progress);
+        run.succeeded();
+      }
+    } finally {
+      signal.removeEventListener('abort', close);
+      close();
+    }
+  }
+
+  /** Whether the stream has lost this message, so that another one can get its position. */
+  async #hasLost(message: Copied | undefined): Promise<boolean> {
+    if (message === undefined) return false;
+    const source = await this.#ports.openSource(message);
+    await source.close();
+    return source.isRenumbered;
+  }
+}
+
+function startOf(start: IncomingConfig['start']): Start {
+  return start === 'new' || start === 'all' ? start : new Date(start);
+}

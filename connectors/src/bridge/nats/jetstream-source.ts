@@ -1,0 +1,93 @@
+import { definedOnly } from '@grapevine/shared/cluster-client/defined-only.ts';
+import type { IncomingConfig } from '@grapevine/shared/config/schema.ts';
+import { RetentionPolicy, type StreamInfo } from '@nats-io/jetstream';
+import type { Msg } from '@nats-io/transport-node';
+import type { Position, Source, SourceMessage, Start } from '../source.ts';
+import { NatsStream, placeOf, responseMs } from './nats-stream.ts';
+import { beginningOf } from './start-position.ts';
+import { type Delivery, StreamReader } from './stream-reader.ts';
+
+type NatsConfig = NonNullable<IncomingConfig['nats']>;
+
+/** Reads a stream of NATS JetStream in order. The server forgets the reader when it stops: the route remembers the position. */
+export class JetStreamSource implements Source {
+  readonly place: string;
+  readonly start: Position;
+  readonly isRenumbered: boolean;
+  readonly #stream: NatsStream;
+  readonly #reader: StreamReader;
+  #lastSeq: number;
+  #checkedMs = performance.now();
+
+  private constructor(
+    { place, start, isRenumbered }: Pick<Source, 'place' | 'start' | 'isRenumbered'>,
+    stream: NatsStream,
+    reader: StreamReader,
+  ) {
+    this.place = place;
+    this.start = start;
+    this.isRenumbered = isRenumbered;
+    this.#stream = stream;
+    this.#reader = reader;
+    this.#lastSeq = Number(start.position);
+  }
+
+  /** Throws if the stream does not exist, or removes the messages that were read. */
+  static open(config: NatsConfig, start: Start, timeoutMs = responseMs): Promise<JetStreamSource> {
+    return NatsStream.open(config, timeoutMs, async (stream) => {
+      const info = await stream.info();
+      requireLimitsRetention(info);
+      const beginning = await beginningOf(start, stream, info);
+      const selection = definedOnly({ filter_subject: config.subject });
+      const reader = await StreamReader.open(stream, Number(beginning.start.position), selection);
+      return new JetStreamSource({ place: placeOf(info), ...beginning }, stream, reader);
+    });
+  }
+
+  async next(): Promise<readonly SourceMessage[]> {
+    if (performance.now() - this.#checkedMs > this.#stream.timeoutMs) await this.#check();
+    const deliveries = await this.#reader.next();
+    this.#lastSeq = deliveries.at(-1)?.seq ?? this.#lastSeq;
+    return deliveries.map(messageOf);
+  }
+
+  async close(): Promise<void> {
+    this.#reader.close();
+    // The library sends requests after the current task.
+    await new Promise(setImmediate);
+    await this.#stream.close();
+  }
+
+  /** In a cluster, the consumer can outlive a change of the stream's leader. */
+  async #check(): Promise<void> {
+    const info = await this.#stream.info();
+    if (placeOf(info) !== this.place || info.state.last_seq < this.#lastSeq) {
+      throw new Error(`the stream ${this.#stream.name} was replaced, or has lost messages`);
+    }
+    this.#checkedMs = performance.now();
+  }
+}
+
+function requireLimitsRetention({ config: { name, retention } }: StreamInfo): void {
+  if (retention === RetentionPolicy.Limits) return;
+  throw new Error(
+    `the stream ${name} has the retention "${retention}", which would remove messages before they are copied; expected "limits"`,
+  );
+}
+
+function messageOf({ seq, timeNs, message }: Delivery): SourceMessage {
+  const parts = { position: String(seq), mark: String(timeNs), subject: message.subject, body: message.data };
+  try {
+    return { ...parts, headers: headersOf(message) };
+  } catch (error) {
+    // Servers store headers that the library refuses to decode.
+    return { ...parts, headers: {}, defect: `its headers are invalid: ${String(error)}` };
+  }
+}
+
+function headersOf({ headers }: Msg): Record<string, string> {
+  // Those of NATS were meant for the server.
+  const own = [...(headers ?? [])].filter(([name]) => !/^nats-/i.test(name));
+  const byName = Map.groupBy(own, ([name]) => name.toLowerCase());
+  return Object.fromEntries([...byName].map(([name, all]) => [name, all.flatMap(([, values]) => values).join(', ')]));
+}

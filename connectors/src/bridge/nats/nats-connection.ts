@@ -1,0 +1,64 @@
+import { definedOnly } from '@grapevine/shared/cluster-client/defined-only.ts';
+import type { OutgoingConfig } from '@grapevine/shared/config/schema.ts';
+import { latestText } from '@grapevine/shared/files/latest-text.ts';
+import {
+  type ConnectionOptions,
+  connect,
+  credsAuthenticator,
+  type NatsConnection,
+  usernamePasswordAuthenticator,
+} from '@nats-io/transport-node';
+
+export type NatsServerConfig = Pick<
+  NonNullable<OutgoingConfig['nats']>,
+  'servers' | 'credentialsFile' | 'user' | 'password' | 'passwordFile' | 'token' | 'tls'
+>;
+
+/** Longest time to connect to one server, in milliseconds. */
+const connectMs = 5_000;
+/** A connection without a response to two pings is lost. */
+const pingMs = 10_000;
+
+/** The other servers of its cluster that the last connection with a configuration was told about. */
+const discovered = new WeakMap<NatsServerConfig, readonly string[]>();
+
+/**
+ * Connects to a NATS cluster. Throws if none of its servers accepts the connection. One that is lost later is closed for good: what was on its way
+ * is lost too, and the stream may be another one, so the caller has to begin again.
+ */
+export async function connectToNats(config: NatsServerConfig, timeoutMs = connectMs): Promise<NatsConnection> {
+  const { servers, tls, ...credentials } = config;
+  const connection = await connect({
+    servers: [...servers, ...(discovered.get(config) ?? [])],
+    name: 'grapevine bridge',
+    timeout: Math.min(timeoutMs, connectMs),
+    reconnect: false,
+    pingInterval: pingMs,
+    // It would collect a stack for every message, which takes a fifth of the time.
+    noAsyncTraces: true,
+    ...(tls === undefined ? {} : { tls: definedOnly(tls) }),
+    ...credentialsOf(credentials),
+  });
+  const scheme = servers.some((url) => url.startsWith('tls:')) ? 'tls' : 'nats';
+  discovered.set(config, connection.info?.connect_urls?.map((address) => `${scheme}://${address}`) ?? []);
+  return connection;
+}
+
+/** Returns credentials that are read again for each connection. */
+function credentialsOf({
+  credentialsFile,
+  user,
+  password,
+  passwordFile,
+  token,
+}: Omit<NatsServerConfig, 'servers' | 'tls'>): ConnectionOptions {
+  if (credentialsFile !== undefined) {
+    const read = latestText(credentialsFile);
+    return { authenticator: credsAuthenticator(() => Buffer.from(read())) };
+  }
+  if (token !== undefined) return { token };
+  if (user === undefined) return {};
+  if (passwordFile === undefined) return { user, ...(password === undefined ? {} : { pass: password }) };
+  const read = latestText(passwordFile);
+  return { authenticator: usernamePasswordAuthenticator(user, () => read().trim()) };
+}

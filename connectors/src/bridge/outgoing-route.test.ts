@@ -1,0 +1,54 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { test } from 'node:test';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import { SeededRandom } from '@grapevine/shared/ports/random.ts';
+import { recordingLog } from '@grapevine/test/fixtures/recording-log.ts';
+import { until } from '@grapevine/test/fixtures/until.ts';
+import { Registry } from 'prom-client';
+import { jobOf } from './job.fixture.ts';
+import { MemoryCluster } from './memory-cluster.fixture.ts';
+import { OutgoingRoute } from './outgoing-route.ts';
+import { RouteMetrics } from './route-metrics.ts';
+
+test('a route fails while one message cannot be copied although others can, and while its queue is away', async (t) => {
+  const worker = Promise.withResolvers();
+  let [isFull, isAway] = [true, false];
+  const queue = {
+    define: async () => ({}),
+    inspect: async () => (isAway ? Promise.reject(new Error('no queue')) : { paused: false }),
+    work: async (copy, { signal }) => {
+      worker.resolve(copy);
+      await once(signal, 'abort');
+    },
+  };
+  const target = {
+    isAmong: async () => false,
+    store: async ({ text }) => assert.ok(!isFull || text !== 'large', 'no room'),
+    close: async () => undefined,
+  };
+  const ports = {
+    clock: systemClock,
+    random: new SeededRandom(1),
+    metrics: new RouteMetrics(new Registry()),
+    logger: recordingLog().log,
+  };
+  const config = { direction: 'out', topics: ['orders/eu'], start: 'all' };
+  const route = new OutgoingRoute('test', config, {
+    ...ports,
+    grapevine: new MemoryCluster(),
+    queue,
+    openTarget: async () => target,
+  });
+  t.after(() => route.stop());
+  const copy = await worker.promise;
+  const large = copy(jobOf('large'));
+  await until('it fails', async () => (await route.report()).state === 'failing');
+  await copy(jobOf('small'));
+  assert.partialDeepStrictEqual(await route.report(), { state: 'failing', reason: 'no room' });
+  isFull = false;
+  await large;
+  assert.equal((await route.report()).state, 'copying');
+  isAway = true;
+  assert.partialDeepStrictEqual(await route.report(), { state: 'failing', reason: 'no queue' });
+});

@@ -1,0 +1,147 @@
+import {
+  type Grapevine,
+  type GroupReport,
+  type Job,
+  JobRejected,
+  type Queue,
+  RetryLater,
+} from '@grapevine/client/connect.ts';
+import { pause } from '@grapevine/shared/cluster-client/pause.ts';
+import type { OutgoingConfig } from '@grapevine/shared/config/schema.ts';
+import { limits } from '@grapevine/shared/contracts/limits.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Random } from '@grapevine/shared/ports/random.ts';
+import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
+import { jitteredBackoffMs } from '@grapevine/shared/resilience/backoff.ts';
+import type { Logger } from 'pino';
+import { routeBackoff } from './backoff.ts';
+import { clusterName } from './cluster-name.ts';
+import { placeOfTopic, placesIn } from './path.ts';
+import type { RouteMetrics } from './route-metrics.ts';
+import { RouteRun } from './route-run.ts';
+import { failing, type Health, type RouteState } from './route-state.ts';
+import { type Target, UnsupportedMessage } from './target.ts';
+
+export interface OutgoingPorts {
+  readonly grapevine: Pick<Grapevine, 'messages' | 'publish'>;
+  readonly queue: Pick<Queue, 'define' | 'work' | 'inspect'>;
+  /** Connects to the other system. Messages published since a time may have been copied already, without the queue knowing it. */
+  readonly openTarget: (since: Date) => Promise<Target>;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly metrics: RouteMetrics;
+  readonly logger: Logger;
+}
+
+export interface OutgoingReport extends Partial<GroupReport> {
+  readonly name: string;
+  readonly direction: 'out';
+  readonly state: Health['state'] | 'paused';
+  /** Why it is failing. */
+  readonly reason?: string;
+}
+
+/** Messages in progress: the most that one worker can have, and workers. Together they have less than half of what a group can. */
+const concurrency = 100;
+const workers = 4;
+/** Longest wait for the state of the work queue, in milliseconds. The route is reported as failing then. */
+const inspectMs = 3_000;
+
+/** Copies topics to another system, until it is stopped. It is a worker of the group `bridge/NAME`, which remembers what is left to copy. */
+export class OutgoingRoute implements Stoppable {
+  readonly name: string;
+  readonly #config: OutgoingConfig;
+  readonly #ports: OutgoingPorts;
+  readonly #run: RouteRun;
+  /** Messages whose last attempt failed. The route fails while there are any, whatever happens to others. */
+  readonly #stuck = new Set<Job>();
+
+  /** Starts immediately. */
+  constructor(name: string, config: OutgoingConfig, ports: OutgoingPorts) {
+    this.name = name;
+    this.#config = config;
+    this.#ports = ports;
+    this.#run = new RouteRun(name, ports, (run) => this.#copyAll(run));
+  }
+
+  async report(): Promise<OutgoingReport> {
+    const route = { name: this.name, direction: 'out' as const };
+    const { health } = this.#run.state;
+    try {
+      const { paused, ...figures } = await this.#ports.queue.inspect({ signal: AbortSignal.timeout(inspectMs) });
+      return { ...route, ...(paused ? { state: 'paused' } : health), ...figures };
+    } catch (error) {
+      // Workers wait for a queue that is away, without an error.
+      return { ...route, ...(health.state === 'copying' ? failing(error) : health) };
+    }
+  }
+
+  stop(): Promise<void> {
+    return this.#run.stop();
+  }
+
+  async #copyAll(run: RouteRun): Promise<void> {
+    const { signal } = run;
+    const { grapevine, queue, openTarget, clock } = this.#ports;
+    const { topics, start } = this.#config;
+    const now = new Date(clock.wallMs());
+    const skipBefore = start === 'new' ? now : new Date(start === 'all' ? 0 : start);
+    // Only a new group skips something.
+    await queue.define({ topics, ordered: true, maxAttempts: limits.attempts, skipBefore }, { signal });
+    const cluster = await clusterName(grapevine, clock.wallMs());
+    const { oldest = now } = await queue.inspect({ signal });
+    const target = await openTarget(oldest);
+    try {
+      run.succeeded();
+      await this.#work(run, (job) => this.#copy(run, job, target, cluster).finally(() => this.#stuck.delete(job)));
+    } finally {
+      await target.close();
+    }
+  }
+
+  /** Returns when the route stops. Throws if one of the workers fails, when all have ended. */
+  async #work({ signal: stopping }: RouteRun, copy: (job: Job) => Promise<void>): Promise<void> {
+    const failed = new AbortController();
+    const signal = AbortSignal.any([stopping, failed.signal]);
+    const working = Array.from({ length: workers }, () =>
+      this.#ports.queue.work(copy, { concurrency, signal }).finally(() => failed.abort()),
+    );
+    await Promise.allSettled(working);
+    await Promise.all(working);
+  }
+
+  /** Tries until the message is copied, so that an outage of the other system uses up no attempts of the queue. */
+  async #copy({ signal, state }: RouteRun, job: Job, target: Target, cluster: string): Promise<void> {
+    const { metrics, random, logger } = this.#ports;
+    const before = placesIn(job.headers);
+    const path = [...before, placeOfTopic(cluster, job.topic)];
+    for (let attempt = 0; ; attempt++) {
+      try {
+        const isReturned = await target.isAmong(before);
+        if (!isReturned) await target.store(job, path);
+        this.#responded(job, state);
+        return metrics.count(this.name, isReturned ? 'returned' : 'copied');
+      } catch (error) {
+        if (error instanceof UnsupportedMessage) {
+          this.#responded(job, state);
+          metrics.count(this.name, 'rejected');
+          logger.error(
+            { id: job.id, reason: error.message },
+            'the other system cannot hold a message; it is a dead letter',
+          );
+          throw new JobRejected(error.message);
+        }
+        this.#stuck.add(job);
+        state.failed(error);
+        await pause(jitteredBackoffMs(routeBackoff, attempt, random), AbortSignal.any([signal, job.signal]));
+        if (signal.aborted) throw new RetryLater('the bridge stopped before the message was copied', 0);
+        if (job.signal.aborted) throw error;
+      }
+    }
+  }
+
+  #responded(job: Job, state: RouteState): void {
+    this.#stuck.delete(job);
+    if (this.#stuck.size === 0) state.succeeded();
+  }
+}

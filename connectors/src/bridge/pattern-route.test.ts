@@ -1,0 +1,43 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { OutgoingConfig } from '@grapevine/shared/config/schema.ts';
+import { SeededRandom } from '@grapevine/shared/ports/random.ts';
+import { recordingLog } from '@grapevine/test/fixtures/recording-log.ts';
+import { until } from '@grapevine/test/fixtures/until.ts';
+import { Registry } from 'prom-client';
+import { PatternRoute } from './pattern-route.ts';
+import { RouteMetrics } from './route-metrics.ts';
+
+test('each topic that matches has a route, which skips what was published before the first start', async () => {
+  const topics = ['orders/eu', 'orders/us', 'invoices', 'bridge/orders'];
+  const started: [string, readonly string[], string][] = [];
+  const firstStart = '2026-12-01T00:00:00.000Z';
+  const route = new PatternRoute(
+    'shop',
+    { direction: 'out', topics: ['orders/*'], start: 'new', nats: { stream: 'ORDERS' } } as never,
+    {
+      grapevine: {
+        topics: async () => topics,
+        messages: async () => ({ messages: [{ body: firstStart }] }) as never,
+        publish: async () => assert.fail('the start is known already'),
+      },
+      startRoute: (name: string, { topics: own, start }: OutgoingConfig) => {
+        started.push([name, own, start]);
+        return {
+          name,
+          stop: async () => undefined,
+          report: async () => ({ name, direction: 'out', state: 'copying' }),
+        };
+      },
+      random: new SeededRandom(1),
+      metrics: new RouteMetrics(new Registry()),
+      logger: recordingLog().log,
+    },
+  );
+  await until('both are started', () => started.length === 2);
+  assert.deepEqual(started, [
+    ['shop/orders/eu', ['orders/eu'], firstStart],
+    ['shop/orders/us', ['orders/us'], firstStart],
+  ]);
+  await route.stop();
+});

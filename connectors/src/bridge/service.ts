@@ -1,0 +1,28 @@
+import type { ConfigSources } from '@grapevine/shared/config/load.ts';
+import type { Config, RouteConfig } from '@grapevine/shared/config/schema.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import { systemRandom } from '@grapevine/shared/ports/random.ts';
+import { instanceId } from '@grapevine/shared/process/instance-id.ts';
+import type { StartedService } from '@grapevine/shared/process/run-service.ts';
+import { createMetrics } from '@grapevine/shared/telemetry/metrics.ts';
+import type { Logger } from 'pino';
+import { startWorkerService, type WorkerService } from '../worker-service/start-worker-service.ts';
+import { RouteMetrics } from './route-metrics.ts';
+import { startRoute } from './start-route.ts';
+
+export const serviceName = 'bridge';
+
+/** Starts the service, and fails like `startWorkerService`. */
+export function startBridge(config: Config, logger: Logger, sources: ConfigSources): Promise<StartedService> {
+  const registry = createMetrics(serviceName, instanceId(config.bridge));
+  const ports = { clock: systemClock, random: systemRandom, metrics: new RouteMetrics(registry) };
+  const service: WorkerService<RouteConfig> = {
+    name: serviceName,
+    partsName: 'routes',
+    registry,
+    settingsIn: ({ bridge }) => bridge.routes,
+    startPart: (name, route, grapevine) =>
+      startRoute(name, route, { ...ports, grapevine, logger: logger.child({ route: name }) }),
+  };
+  return startWorkerService(service, config, logger, sources);
+}

@@ -1,0 +1,60 @@
+import { hash } from 'node:crypto';
+import type { Grapevine } from '@grapevine/client/connect.ts';
+import type { OutgoingConfig, RouteConfig } from '@grapevine/shared/config/schema.ts';
+import { longestTopicName } from '@grapevine/shared/contracts/topic-name.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Random } from '@grapevine/shared/ports/random.ts';
+import type { Logger } from 'pino';
+import { IncomingRoute } from './incoming-route.ts';
+import { OutgoingRoute } from './outgoing-route.ts';
+import { PatternRoute } from './pattern-route.ts';
+import type { RouteMetrics } from './route-metrics.ts';
+import { openSource, openTarget } from './systems.ts';
+
+export interface RoutePorts {
+  readonly grapevine: Grapevine;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly metrics: RouteMetrics;
+  readonly logger: Logger;
+}
+
+/** Starts a route as the configuration describes it. */
+export function startRoute(
+  name: string,
+  config: RouteConfig,
+  ports: RoutePorts,
+): IncomingRoute | OutgoingRoute | PatternRoute {
+  if (config.direction === 'in') {
+    return new IncomingRoute(name, config, { ...ports, openSource: (start) => openSource(config, start) });
+  }
+  const isPattern = config.topics.some((topic) => topic.endsWith('*'));
+  if (!isPattern) return startOutgoing(name, config, config, ports);
+  const startTopic = (part: string, settings: OutgoingConfig): OutgoingRoute =>
+    startOutgoing(part, settings, config, { ...ports, logger: ports.logger.child({ part }) });
+  return new PatternRoute(name, config, { ...ports, startRoute: startTopic });
+}
+
+/** `whole`: the route that this one is a part of. Its topics say what a new stream is for. */
+function startOutgoing(
+  name: string,
+  config: OutgoingConfig,
+  whole: OutgoingConfig,
+  { grapevine, ...ports }: RoutePorts,
+): OutgoingRoute {
+  const queue = grapevine.queue(groupOf(name));
+  return new OutgoingRoute(name, config, {
+    ...ports,
+    grapevine,
+    queue,
+    openTarget: (since) => openTarget({ ...config, topics: [...whole.topics, ...config.topics] }, since),
+  });
+}
+
+/** Returns the group of an outgoing route. A hash replaces the end of a name that a long topic would make too long. */
+function groupOf(route: string): string {
+  const group = `bridge/${route}`;
+  if (group.length <= longestTopicName) return group;
+  const end = `-${hash('sha256', group).slice(0, 16)}`;
+  return group.slice(0, longestTopicName - end.length) + end;
+}

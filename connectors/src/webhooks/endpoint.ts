@@ -1,0 +1,196 @@
+import { GrapevineError, type GroupReport, type Job, type Queue, RetryLater } from '@grapevine/client/connect.ts';
+import { pause } from '@grapevine/shared/cluster-client/pause.ts';
+import type { EndpointConfig } from '@grapevine/shared/config/schema.ts';
+import { idOfRun } from '@grapevine/shared/contracts/queue-headers.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Random } from '@grapevine/shared/ports/random.ts';
+import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
+import type { Logger } from 'pino';
+import type { DeliveryMetrics } from './delivery-metrics.ts';
+import { EndpointBreaker } from './endpoint-breaker.ts';
+import type { Receiver } from './receiver.ts';
+import { maxAttempts, retryDelayMs } from './retry-schedule.ts';
+
+/** The work queue of an endpoint. */
+export type EndpointQueue = Pick<Queue, 'define' | 'work' | 'inspect'>;
+
+export interface EndpointPorts {
+  readonly queue: EndpointQueue;
+  readonly receiver: Receiver;
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly metrics: DeliveryMetrics;
+  readonly logger: Logger;
+  /** Resolves after some milliseconds, or when the signal is aborted. */
+  readonly pause?: typeof pause;
+}
+
+/**
+ * What an endpoint does at present.
+ * - `waiting`: until a time, after failures or because the receiver wants no requests.
+ * - `paused`: by an operator, or because the receiver wants no more webhooks.
+ * - `failed`: its work queue cannot be used.
+ */
+interface State {
+  readonly state: 'delivering' | 'waiting' | 'paused' | 'failed';
+  readonly until?: string;
+}
+
+export interface EndpointReport extends State, Partial<GroupReport> {
+  readonly name: string;
+  /** The rest of a URL can contain a secret. */
+  readonly server: string;
+  /** What went wrong last, unless a webhook was delivered since. */
+  readonly reason?: string;
+}
+
+/** Time for open requests to finish when the endpoint stops, in milliseconds. The whole process must stop within 9 s. */
+const drainMs = 5_000;
+/** Time for this, and for the work queue to learn what became of the requests. */
+const stopMs = 7_000;
+/** Pause after an error of the work queue that retries cannot solve, such as a missing permission. */
+const problemPauseMs = 10_000;
+/** Longest wait for the state of the work queue, in milliseconds. */
+const inspectMs = 3_000;
+
+/** Sends the messages of some topics to a URL, until it is stopped. */
+export class Endpoint implements Stoppable {
+  readonly name: string;
+  readonly #config: EndpointConfig;
+  readonly #ports: EndpointPorts;
+  readonly #pause: typeof pause;
+  readonly #breaker: EndpointBreaker;
+  /** Ends the work on the queue. */
+  readonly #stopping = new AbortController();
+  /** Ends open requests. */
+  readonly #cancelling = new AbortController();
+  readonly #running: Promise<void>;
+  #state: State = { state: 'delivering' };
+  #reason: string | undefined;
+
+  /** Starts immediately. */
+  constructor(name: string, config: EndpointConfig, ports: EndpointPorts) {
+    this.name = name;
+    this.#config = config;
+    this.#ports = ports;
+    this.#breaker = new EndpointBreaker(ports.clock);
+    this.#pause = ports.pause ?? pause;
+    ports.metrics.setFailing(name, false);
+    this.#running = this.#run();
+  }
+
+  /** Whether the endpoint delivers, and how much it has to do. */
+  async report(): Promise<EndpointReport> {
+    const { name } = this;
+    const server = new URL(this.#config.url).origin;
+    const signal = AbortSignal.timeout(inspectMs);
+    try {
+      const { paused, ...figures } = await this.#ports.queue.inspect({ signal });
+      const reason = this.#reason === undefined ? {} : { reason: this.#reason };
+      return { name, server, ...(paused ? { state: 'paused' } : this.#state), ...reason, ...figures };
+    } catch (error) {
+      const silence = `the work queue has not responded within ${inspectMs / 1_000} s`;
+      return { name, server, state: 'failed', reason: error instanceof GrapevineError ? reasonOf(error) : silence };
+    }
+  }
+
+  /** Lets open requests finish. Webhooks whose requests take too long are sent again later. */
+  async stop(): Promise<void> {
+    this.#stopping.abort();
+    const timer = setTimeout(() => this.#cancelling.abort(), drainMs);
+    const isOver = new AbortController();
+    await Promise.race([this.#running, pause(stopMs, isOver.signal)]);
+    isOver.abort();
+    clearTimeout(timer);
+    this.#ports.metrics.forget(this.name);
+    this.#ports.receiver.close();
+  }
+
+  async #run(): Promise<void> {
+    const { signal } = this.#stopping;
+    const { queue, metrics, logger } = this.#ports;
+    while (!signal.aborted) {
+      try {
+        // Only a new endpoint skips something: it begins with the messages that are published from now on.
+        const skipBefore = new Date(this.#ports.clock.wallMs());
+        const { topics, ordered } = this.#config;
+        await queue.define({ topics, ordered, maxAttempts, skipBefore }, { signal });
+        if (this.#state.state === 'failed') {
+          this.#reason = undefined;
+          metrics.setFailing(this.name, false);
+        }
+        await this.#work();
+      } catch (error) {
+        if (signal.aborted) return;
+        const reason = reasonOf(error);
+        logger.error({ reason }, 'cannot read the messages of this endpoint');
+        this.#state = { state: 'failed' };
+        this.#reason = reason;
+        metrics.setFailing(this.name, true);
+        await this.#pause(problemPauseMs, signal);
+      }
+    }
+  }
+
+  async #work(): Promise<void> {
+    const { queue, clock, logger } = this.#ports;
+    const { signal } = this.#stopping;
+    while (!signal.aborted) {
+      const { waitMs } = this.#breaker;
+      if (waitMs > 0) {
+        const until = new Date(clock.wallMs() + waitMs).toISOString();
+        this.#state = { state: 'waiting', until };
+        logger.warn({ until, reason: this.#reason }, 'webhooks wait, because the receiver fails');
+        await this.#pause(waitMs, signal);
+      }
+      this.#state = { state: 'delivering' };
+      const { isTrial } = this.#breaker;
+      const round = new AbortController();
+      const handle = async (job: Job): Promise<void> => {
+        try {
+          await this.#deliver(job);
+        } finally {
+          if (this.#breaker.isTrial !== isTrial || this.#breaker.waitMs > 0) round.abort();
+        }
+      };
+      const concurrency = isTrial ? 1 : this.#config.concurrency;
+      await queue.work(handle, { concurrency, signal: AbortSignal.any([signal, round.signal]) });
+    }
+  }
+
+  /** Throws `RetryLater` if the webhook was not delivered. */
+  async #deliver(job: Job): Promise<void> {
+    const { queue, receiver, clock, random, metrics, logger } = this.#ports;
+    const startMs = clock.monotonicMs();
+    const { signal } = this.#cancelling;
+    const id = idOfRun(job.id, job.headers);
+    const outcome = await receiver.send({ ...job, id }, clock.wallMs(), signal);
+    const nowMs = clock.monotonicMs();
+    const isCancelled = outcome.kind === 'failed' && signal.aborted;
+    if (isCancelled) throw new RetryLater('the service stopped before the receiver responded', 0);
+    metrics.record(this.name, outcome.kind, nowMs - startMs);
+    const delivery = { id, attempt: job.attempt };
+    if (outcome.kind === 'delivered') {
+      this.#breaker.succeeded();
+      this.#reason = undefined;
+      logger.debug(delivery, 'delivered a webhook');
+      return;
+    }
+    const reason = outcome.kind === 'gone' ? 'the receiver wants no more webhooks (410)' : outcome.reason;
+    this.#reason = reason;
+    if (outcome.kind === 'gone') {
+      // Every node remembers it, so it lasts until an operator lets the group continue.
+      await queue.define({ paused: true });
+      logger.error({ ...delivery, reason }, 'this endpoint is paused until an operator lets it continue');
+      throw new RetryLater(reason, 0);
+    }
+    this.#breaker.failed(outcome, job.attempt);
+    const delayMs = Math.max(outcome.retryAfterMs ?? 0, retryDelayMs(job.attempt, random));
+    logger.warn({ ...delivery, reason, retryInMs: Math.round(delayMs) }, 'a webhook was not delivered');
+    throw new RetryLater(reason, delayMs);
+  }
+}
+
+function reasonOf(error: unknown): string {
+  return error instanceof GrapevineError ? `${error.message} [${error.code}]` : String(error);
+}

@@ -1,0 +1,112 @@
+import { isIP, type LookupFunction } from 'node:net';
+import type { EndpointConfig } from '@grapevine/shared/config/schema.ts';
+import { connectionError } from '@grapevine/shared/http/connection-error.ts';
+import { checkedLookup } from '@grapevine/shared/http/forbidden-target.ts';
+import { connector } from '@grapevine/shared/http-client/connector.ts';
+import { HttpClient } from '@grapevine/shared/http-client/http-client.ts';
+import { StreamedCall, type StreamedResponse } from '@grapevine/shared/http-client/streamed-call.ts';
+import { release } from '@grapevine/shared/process/release.ts';
+import type { Failure } from './endpoint-breaker.ts';
+import { retryAfterMs } from './retry-after.ts';
+import { signatureHeaders } from './signature.ts';
+import type { TargetRules } from './target-rules.ts';
+
+/** A message to send. */
+export interface Webhook {
+  readonly id: string;
+  readonly topic: string;
+  readonly text: string;
+  readonly contentType: string;
+}
+
+export type Outcome =
+  | { readonly kind: 'delivered' }
+  /** The receiver wants no more webhooks. */
+  | { readonly kind: 'gone' }
+  | ({ readonly kind: 'failed'; readonly reason: string } & Failure);
+
+/** More of a response is not read, and its connection is closed. */
+const maxResponseBytes = 64 * 1024;
+
+export interface ReceiverOptions {
+  readonly config: EndpointConfig;
+  readonly rules: TargetRules;
+  /** Resolves names. Default: like the system. */
+  readonly lookup?: LookupFunction;
+}
+
+/** The server that an endpoint's URL names. */
+export class Receiver {
+  readonly #config: EndpointConfig;
+  /** With names in lower case, so that a configured header replaces the default one. */
+  readonly #headers: Readonly<Record<string, string>>;
+  readonly #url: URL;
+  readonly #rules: TargetRules;
+  readonly #client: HttpClient;
+
+  constructor({ config, rules, lookup }: ReceiverOptions) {
+    this.#config = config;
+    this.#headers = Object.fromEntries(
+      Object.entries(config.headers).map(([name, value]) => [name.toLowerCase(), value]),
+    );
+    this.#url = new URL(config.url);
+    this.#rules = rules;
+    const checked = checkedLookup((host) => rules.reasonAgainst(host), lookup);
+    const connect = connector({ timeoutMs: config.timeoutMs, lookup: checked });
+    this.#client = new HttpClient(config.url, { connect, maxConnections: config.concurrency });
+  }
+
+  /** Sends a webhook once. Never throws; `signal` ends the request. */
+  async send(webhook: Webhook, nowMs: number, signal: AbortSignal): Promise<Outcome> {
+    const { url, secrets, timeoutMs } = this.#config;
+    const { id, topic, text, contentType } = webhook;
+    const timeout = AbortSignal.timeout(timeoutMs);
+    try {
+      const headers = {
+        'user-agent': `Grapevine/${release().version}`,
+        'grapevine-topic': topic,
+        ...this.#headers,
+        'content-type': contentType,
+        ...signatureHeaders({ id, atMs: nowMs, body: text }, secrets),
+      };
+      const response = await this.#post(headers, text, AbortSignal.any([signal, timeout]));
+      // The status decides. The body is read only so that the connection can take the next request.
+      response.text(maxResponseBytes).catch(() => {});
+      return outcomeOf(response, nowMs, url);
+    } catch (error) {
+      if (timeout.aborted) return { kind: 'failed', reason: `no response within ${timeoutMs} ms` };
+      return { kind: 'failed', reason: connectionError(error as Error).message };
+    }
+  }
+
+  close(): void {
+    this.#client.destroy();
+  }
+
+  #post(headers: Readonly<Record<string, string>>, body: string, signal: AbortSignal): Promise<StreamedResponse> {
+    const { hostname, pathname, search } = this.#url;
+    // Sockets look names up, but not addresses, so these are checked here.
+    const reason = isIP(hostname.replace(/^\[|\]$/g, '')) === 0 ? undefined : this.#rules.reasonAgainst(hostname);
+    if (reason !== undefined) return Promise.reject(new Error(reason));
+    const request = {
+      method: 'POST',
+      path: pathname + search,
+      headers: Object.entries(headers).flat(),
+      body,
+      upgrade: false,
+    };
+    return new StreamedCall(this.#client, request, signal).response;
+  }
+}
+
+function outcomeOf({ status, headers }: StreamedResponse, nowMs: number, url: string): Outcome {
+  if (status >= 200 && status < 300) return { kind: 'delivered' };
+  if (status === 410) return { kind: 'gone' };
+  const { location } = headers;
+  const target = status >= 300 && status < 400 && typeof location === 'string' ? URL.parse(location, url) : null;
+  // The rest of a URL can contain a secret, and every node stores the reason.
+  const redirect = target === null ? '' : `, a redirect to ${target.origin} that is not followed`;
+  const waitMs = retryAfterMs(headers['retry-after'], nowMs);
+  const reason = `the response has status ${status}${redirect}`;
+  return { kind: 'failed', reason, status, ...(waitMs === undefined ? {} : { retryAfterMs: waitMs }) };
+}

@@ -1,0 +1,70 @@
+import type { Grapevine, GrapevineError } from '@grapevine/client/connect.ts';
+import { type ConfigSources, loadConfig } from '@grapevine/shared/config/load.ts';
+import type { Config } from '@grapevine/shared/config/schema.ts';
+import { WatchedFiles } from '@grapevine/shared/files/watched-files.ts';
+import { listen } from '@grapevine/shared/http/listen.ts';
+import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
+import type { StartedService } from '@grapevine/shared/process/run-service.ts';
+import type { Logger } from 'pino';
+import type { Registry } from 'prom-client';
+import { ConfiguredParts } from './configured-parts.ts';
+import { connectToGateway } from './connect-to-gateway.ts';
+import { createOperationsServer } from './operations-server.ts';
+
+/** A service that is a client of the gateway, and runs one part for each name in its configuration. */
+export interface WorkerService<Settings> {
+  /** Also the section of the configuration. */
+  readonly name: 'webhooks' | 'bridge';
+  /** What its parts are called, such as `endpoints`. Their reports are at this path. */
+  readonly partsName: string;
+  readonly registry: Registry;
+  /** Returns the settings of each part, by its name. */
+  settingsIn(config: Config): Readonly<Record<string, Settings>>;
+  startPart(name: string, settings: Settings, grapevine: Grapevine): Stoppable & { report(): Promise<object> };
+}
+
+/** Throws `PORT_TAKEN` if the service's port is in use. Parts that change in the configuration file change without a restart. */
+export async function startWorkerService<Settings>(
+  { name, partsName, registry, settingsIn, startPart }: WorkerService<Settings>,
+  config: Config,
+  logger: Logger,
+  sources: ConfigSources,
+): Promise<StartedService> {
+  const { host, port } = config[name];
+  let failure: GrapevineError | undefined;
+  const grapevine = connectToGateway(config[name], (error) => {
+    failure = error;
+    if (error === undefined) logger.info('the gateway responds again');
+    else logger.warn({ reason: error.message }, 'the gateway does not respond; messages wait');
+  });
+  const parts = new ConfiguredParts(partsName, (part, settings: Settings) => startPart(part, settings, grapevine));
+  const report = async (): Promise<object> => ({
+    [partsName]: await Promise.all(Array.from(parts, (part) => part.report())),
+  });
+
+  await using opened = new AsyncDisposableStack();
+  const server = createOperationsServer({ registry, reports: { [`/${partsName}`]: report }, failure: () => failure });
+  const portFlag = `${name}.port or GRAPEVINE_${name.toUpperCase()}__PORT`;
+  const http = await listen(server, { name, host, port, portFlag, drainMs: 0 });
+  opened.defer(() => http.stop());
+  opened.defer(() => parts.stop());
+  const settings = settingsIn(config);
+  if (Object.keys(settings).length === 0) logger.warn(`the configuration has no ${name}.${partsName}`);
+  await parts.apply(settings);
+  const file = await watchConfig(sources, logger);
+  file?.onChange((next) => void parts.apply(settingsIn(next)));
+  opened.defer(() => file?.stop());
+  const running = opened.move();
+  return {
+    parts: [{ name, stop: () => running.disposeAsync() }],
+    ports: { http: http.port },
+    reload: async () => file?.reload(),
+  };
+}
+
+/** Follows changes of the configuration file, if there is one. */
+async function watchConfig(sources: ConfigSources, logger: Logger): Promise<WatchedFiles<Config> | undefined> {
+  if (sources.file === undefined) return undefined;
+  const parse = (): Config => loadConfig(sources);
+  return WatchedFiles.open({ what: 'configuration file', paths: [sources.file], parse, logger });
+}

@@ -1,0 +1,35 @@
+import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
+import { AddressList } from '@grapevine/shared/http/address-list.ts';
+import { addressOf, rateKeyOf } from './address-key.ts';
+
+const nothing = (): void => {};
+
+/**
+ * Limits how many of something each address (IPv6: each /64 network) can have open, so that one client cannot use up what
+ * is meant for all. Trusted proxies serve many clients and are not limited.
+ */
+export class AddressLimit {
+  readonly #trusted: AddressList;
+  readonly #max: number;
+  readonly #open = new Map<string, number>();
+
+  constructor({ ipAccess, maxConnectionsPerAddress }: GatewayConfig) {
+    this.#trusted = new AddressList(ipAccess.trustedProxies);
+    this.#max = maxConnectionsPerAddress;
+  }
+
+  /** Returns a function to call when it is closed; undefined if the address already has the maximum. */
+  open(remoteAddress: string | undefined): (() => void) | undefined {
+    const address = addressOf(remoteAddress);
+    if (this.#trusted.contains(address)) return nothing;
+    const key = rateKeyOf(address);
+    const count = this.#open.get(key) ?? 0;
+    if (count >= this.#max) return undefined;
+    this.#open.set(key, count + 1);
+    return () => {
+      const left = (this.#open.get(key) ?? 1) - 1;
+      if (left === 0) this.#open.delete(key);
+      else this.#open.set(key, left);
+    };
+  }
+}

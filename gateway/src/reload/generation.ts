@@ -1,0 +1,58 @@
+import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
+import type { OpenCredentials } from '../auth/open-credentials.ts';
+import type { ResponseCache } from '../cache/response-cache.ts';
+import type { EdgeApp } from '../edge/edge-app.ts';
+import type { LoadLimits } from '../limits/load-limits.ts';
+import type { RateStatus } from '../limits/rate-limiter.ts';
+import type { RouteTable } from '../routes/route-table.ts';
+import type { UpstreamPool } from '../upstreams/upstream-pool.ts';
+
+/** Everything that the gateway builds from one configuration. */
+export interface GenerationParts {
+  readonly config: GatewayConfig;
+  readonly routes: RouteTable;
+  readonly upstreams: UpstreamPool;
+  readonly rates: () => readonly RateStatus[];
+  readonly load: LoadLimits;
+  readonly cache: ResponseCache;
+  readonly credentials: Pick<OpenCredentials, 'reload' | 'staleSources'>;
+}
+
+/**
+ * The gateway as built from one configuration. Requests, streams and WebSockets finish in the generation in which they
+ * started. Its resources are released once it has been replaced and the last of them has finished.
+ */
+export class Generation {
+  readonly parts: GenerationParts;
+  readonly #app: EdgeApp;
+  readonly #resources: Disposable;
+  #openRequests = 0;
+  #retired = false;
+
+  constructor(parts: GenerationParts, app: EdgeApp, resources: Disposable) {
+    this.parts = parts;
+    this.#app = app;
+    this.#resources = resources;
+  }
+
+  readonly handle: EdgeApp = (request, response) => {
+    this.#openRequests++;
+    request.context.onFinished.push(this.#leave);
+    this.#app(request, response);
+  };
+
+  readonly #leave = (): void => {
+    this.#openRequests--;
+    this.#disposeWhenUnused();
+  };
+
+  /** No further request starts in this generation. */
+  retire(): void {
+    this.#retired = true;
+    this.#disposeWhenUnused();
+  }
+
+  #disposeWhenUnused(): void {
+    if (this.#retired && this.#openRequests === 0) this.#resources[Symbol.dispose]();
+  }
+}

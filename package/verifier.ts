@@ -1,9 +1,0 @@
-/** `grapevine/verifier`: checks proofs on the reader's own machine, browsers included. */
-// biome-ignore-all lint/performance/noBarrelFile: this is an entry of the package.
-import './older-platforms.ts';
-
-export type { Entry } from '../shared/src/log/entry.ts';
-export type { SignedHead } from '../shared/src/log/head.ts';
-export type { Refused } from '../shared/src/verifier/refused.ts';
-export { type ProvenGrowth, verifyConsistencyProof } from '../shared/src/verifier/verify-consistency.ts';
-export { type ProvenMessage, verifyMessageProof } from '../shared/src/verifier/verify-message.ts';

@@ -1,0 +1,46 @@
+import type { z } from 'zod';
+import { issueMessage } from '../http/zod-messages.ts';
+
+/** `jitless`: compiling the schemas takes several times as long as reading a file with them once. */
+const options = { error: issueMessage, jitless: true } as const;
+
+/**
+ * Decodes configuration that people wrote into a file or a variable. Unlike in requests, numbers and booleans may be quoted if the schema
+ * expects no text there. Replaces these texts in `input`.
+ */
+export function parseWritten<Schema extends z.ZodType>(
+  schema: Schema,
+  input: unknown,
+): z.ZodSafeParseResult<z.output<Schema>> {
+  const parsed = schema.safeParse(input, options);
+  return !parsed.success && unquote(input, parsed.error.issues) ? schema.safeParse(input, options) : parsed;
+}
+
+/** Replaces texts such as "2" and "true" in `input` where `issues` report an expected number or boolean. Returns whether there were any. */
+function unquote(input: unknown, issues: readonly z.core.$ZodIssue[]): boolean {
+  let found = false;
+  for (const issue of issues) {
+    const { path } = issue;
+    const parent = path.slice(0, -1).reduce<unknown>((at, step) => (at as Record<PropertyKey, unknown>)[step], input);
+    const members = parent as Record<PropertyKey, unknown>;
+    const name = path.at(-1);
+    const text = name === undefined ? undefined : members[name];
+    if (name === undefined || typeof text !== 'string') continue;
+    const value = plainValue(text.trim());
+    if (value === undefined || !expects(issue, typeof value)) continue;
+    members[name] = value;
+    found = true;
+  }
+  return found;
+}
+
+function plainValue(text: string): number | boolean | undefined {
+  if (/^-?\d{1,15}(\.\d{1,15})?$/.test(text)) return Number(text);
+  return text === 'true' ? true : text === 'false' ? false : undefined;
+}
+
+function expects(issue: z.core.$ZodIssue, type: string): boolean {
+  if (issue.code === 'invalid_union') return issue.errors.some((issues) => issues.some((one) => expects(one, type)));
+  if (issue.code !== 'invalid_type') return false;
+  return issue.expected === type || (issue.expected === 'int' && type === 'number');
+}

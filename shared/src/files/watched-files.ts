@@ -1,0 +1,206 @@
+import { readFile, stat } from 'node:fs/promises';
+import { setTimeout as pause } from 'node:timers/promises';
+import type { Logger } from 'pino';
+import { GrapevineError } from '../errors/grapevine-error.ts';
+import type { Stoppable } from '../process/lifecycle.ts';
+import { decodeText } from './decode-text.ts';
+
+export interface WatchedFilesOptions<Value> {
+  /** For messages, such as `peer file`. */
+  readonly what: string;
+  /** Files that together define the value. */
+  readonly paths: readonly string[];
+  /**
+   * Returns the value for the texts of the files, which are in the order of `paths`. Throws an error with a reason if they are invalid.
+   * `before` is the current value, or undefined at startup; parsers use it to detect truncated files and lost protections.
+   */
+  readonly parse: (texts: readonly string[], before: Value | undefined) => Value | Promise<Value>;
+  /** Decodes the bytes of a file. Default: `decodeText`. */
+  readonly decode?: (bytes: Uint8Array) => string;
+  /** Called if changed files cannot be read or are invalid. */
+  readonly onRefused?: () => void;
+  readonly logger: Logger;
+  /** Milliseconds between two checks for changed files. Default: `defaultPollMs`. */
+  readonly pollMs?: number;
+}
+
+/**
+ * A check costs one `stat` per file. Notifications of the system would be faster, but they do not work on network file systems and miss
+ * renamed files and the symbolic links that orchestrators replace to update secrets.
+ */
+const defaultPollMs = 1_000;
+/**
+ * A changed file is accepted if its content is the same after this many milliseconds. Programs that write a file in parts do not pause as
+ * long as that.
+ */
+const settleMs = 200;
+/** Number of attempts to read files that keep changing, until the next check. */
+const maxReadings = 20;
+/** Larger than any list of peers, key file or certificate chain; a larger file means that the path is wrong. */
+export const maxFileBytes = 1024 * 1024;
+
+/**
+ * A value that is defined by files and reloaded when they change. If files are missing, incomplete or invalid, the previous value stays
+ * and the reason is logged.
+ */
+export class WatchedFiles<Value> implements Stoppable {
+  readonly name: string;
+  readonly #options: WatchedFilesOptions<Value>;
+  readonly #listeners = new Set<(value: Value) => void>();
+  #value: Value;
+  #texts: readonly string[];
+  #reloading: Promise<void> | undefined;
+  #isStale = false;
+  #isRefused = false;
+  #stopped = false;
+  /** What identified the files before they were last read. */
+  #versions: string;
+  /** Whether to read the files again at the next check: a change right after the last reading can have the same time as the one before. */
+  #readsAgain = true;
+  #timer: NodeJS.Timeout | undefined;
+
+  private constructor(options: WatchedFilesOptions<Value>, versions: string, texts: readonly string[], value: Value) {
+    this.name = options.what;
+    this.#options = options;
+    this.#versions = versions;
+    this.#texts = texts;
+    this.#value = value;
+    this.#scheduleCheck();
+  }
+
+  /** Reads the files and starts to watch them. Throws `CONFIG_INVALID` with the name of the file if one cannot be used. */
+  static async open<Value>(options: WatchedFilesOptions<Value>): Promise<WatchedFiles<Value>> {
+    const versions = await versionsOf(options.paths);
+    const texts = await readAll(options);
+    return new WatchedFiles(options, versions, texts, await firstValue(options, texts));
+  }
+
+  get value(): Value {
+    return this.#value;
+  }
+
+  /** Whether the files cannot be read or are invalid, so that `value` is that of their previous content. */
+  get isRefused(): boolean {
+    return this.#isRefused;
+  }
+
+  /** Calls `listener` after every change. The returned function removes it. */
+  onChange(listener: (value: Value) => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  /** Checks the files for changes immediately. Never throws. Resolves when the value is current or the files turned out to be invalid. */
+  reload(): Promise<void> {
+    this.#isStale = true;
+    this.#reloading ??= this.#reload().finally(() => {
+      this.#reloading = undefined;
+    });
+    return this.#reloading;
+  }
+
+  async stop(): Promise<void> {
+    this.#stopped = true;
+    this.#listeners.clear();
+    clearTimeout(this.#timer);
+  }
+
+  #scheduleCheck(): void {
+    this.#timer = setTimeout(() => void this.#check(), this.#options.pollMs ?? defaultPollMs).unref();
+  }
+
+  async #check(): Promise<void> {
+    const hasChanged = (await versionsOf(this.#options.paths)) !== this.#versions;
+    if (hasChanged || this.#readsAgain) {
+      this.#readsAgain = hasChanged;
+      await this.reload();
+    }
+    if (!this.#stopped) this.#scheduleCheck();
+  }
+
+  async #reload(): Promise<void> {
+    // If files change again during a reload, they are read once more.
+    while (this.#isStale && !this.#stopped) {
+      this.#isStale = false;
+      this.#versions = await versionsOf(this.#options.paths);
+      try {
+        await this.#take(await settled(this.#options));
+        this.#isRefused = false;
+      } catch (error) {
+        this.#isRefused = true;
+        // The same error would be logged twice.
+        this.#readsAgain = false;
+        const reason = error instanceof Error ? error.message : String(error);
+        this.#options.logger.error({ reason }, `cannot use the ${this.name}; the previous content still applies`);
+        this.#options.onRefused?.();
+      }
+    }
+  }
+
+  async #take(texts: readonly string[]): Promise<void> {
+    if (texts.every((text, i) => text === this.#texts[i])) return;
+    const value = await this.#options.parse(texts, this.#value);
+    if (this.#stopped) return;
+    this.#texts = texts;
+    this.#value = value;
+    this.#options.logger.info({ paths: this.#options.paths }, `reloaded the ${this.name}`);
+    for (const listener of this.#listeners) listener(value);
+  }
+}
+
+async function firstValue<Value>(
+  { what, paths, parse }: WatchedFilesOptions<Value>,
+  texts: readonly string[],
+): Promise<Value> {
+  try {
+    return await parse(texts, undefined);
+  } catch (error) {
+    // Others name the file themselves.
+    if (error instanceof GrapevineError || !(error instanceof Error)) throw error;
+    const detail = `Cannot use the ${what} in ${paths.join(', ')}: ${error.message}`;
+    throw new GrapevineError('CONFIG_INVALID', detail, { cause: error });
+  }
+}
+
+/** Returns a text that changes with the files. It also changes if one is replaced, or the target of a symbolic link. */
+async function versionsOf(paths: readonly string[]): Promise<string> {
+  const versions = paths.map(async (path) => {
+    try {
+      const { dev, ino, size, mtimeNs, ctimeNs } = await stat(path, { bigint: true });
+      return [dev, ino, size, mtimeNs, ctimeNs].join(' ');
+    } catch {
+      return 'none';
+    }
+  });
+  return (await Promise.all(versions)).join('\n');
+}
+
+/** Reads the files until two successive results are equal, so that no file is read while it is being written. */
+async function settled<Value>(options: WatchedFilesOptions<Value>): Promise<readonly string[]> {
+  let texts = await readAll(options);
+  for (let reading = 1; reading < maxReadings; reading++) {
+    await pause(settleMs, undefined, { ref: false });
+    const again = await readAll(options);
+    if (again.every((text, i) => text === texts[i])) return texts;
+    texts = again;
+  }
+  throw unusable(options.what, options.paths.join(', '), 'it keeps changing');
+}
+
+function readAll<Value>({ what, paths, decode = decodeText }: WatchedFilesOptions<Value>): Promise<readonly string[]> {
+  return Promise.all(paths.map(async (path) => readBounded(what, path, decode)));
+}
+
+async function readBounded(what: string, path: string, decode: (bytes: Uint8Array) => string): Promise<string> {
+  try {
+    const { size } = await stat(path);
+    if (size <= maxFileBytes) return decode(await readFile(path));
+  } catch (error) {
+    throw unusable(what, path, error instanceof Error ? error.message : String(error), error);
+  }
+  throw unusable(what, path, `it has more than ${maxFileBytes} bytes`);
+}
+
+function unusable(what: string, path: string, reason: string, cause?: unknown): GrapevineError {
+  return new GrapevineError('CONFIG_INVALID', `Cannot read the ${what} ${path}: ${reason}`, { cause });
+}

@@ -1,0 +1,85 @@
+import type { Logger } from 'pino';
+import { flushLog } from '../telemetry/logging.ts';
+import { type ParentPort, watchParent } from './parent-watch.ts';
+
+/** A part of a process that must be stopped. `stop` completes pending work within its own deadline. */
+export interface Stoppable {
+  readonly name: string;
+  stop(): Promise<void>;
+}
+
+/** The signals and the exit function of a process; `main.ts` passes Node's `process`. */
+export interface ProcessPort extends ParentPort {
+  on(event: string, listener: (...args: unknown[]) => void): unknown;
+  exit(code: number): never;
+  /** Whether the channel to the supervisor is open; undefined if the process was started without one. */
+  readonly connected?: boolean;
+}
+
+/** Deadline for stopping the whole process: longer than any single part needs, shorter than supervisors usually allow (10 s). */
+const stopDeadlineMs = 9_000;
+
+/**
+ * Exit code of a process that asks for a restart, such as a node that changes to a new origin (EX_TEMPFAIL of sysexits(3)). Supervisors
+ * must not treat it as a failed start.
+ */
+export const restartCode = 75;
+
+/**
+ * Runs a service until SIGTERM, SIGINT or the end of its supervisor. Then stops its parts in the reverse order of their start and
+ * exits with 0. Exits with 1 after an uncaught error, or if stopping fails or takes too long. If the service needs a restart, `ended`
+ * resolves with the reason, and the exit code is `restartCode`.
+ */
+export function runUntilSignalled(
+  parts: readonly Stoppable[],
+  logger: Logger,
+  port: ProcessPort,
+  ended?: Promise<string>,
+): void {
+  let stopping = false;
+  const exit = (code: number): void => void flushLog(logger).finally(() => port.exit(code));
+  const stop = (reason: string, code: number): void => {
+    if (stopping) return;
+    stopping = true;
+    logger.info({ reason }, 'stopping');
+    const timer = setTimeout(() => {
+      logger.error({ deadlineMs: stopDeadlineMs }, 'did not stop in time');
+      exit(1);
+    }, stopDeadlineMs);
+    timer.unref();
+    stopAll(parts, logger).then(
+      (clean) => exit(clean ? code : 1),
+      () => exit(1),
+    );
+  };
+  void ended?.then((reason) => stop(reason, restartCode));
+  port.on('SIGTERM', () => stop('SIGTERM', 0));
+  port.on('SIGINT', () => stop('SIGINT', 0));
+  // A child whose supervisor was killed must not keep its ports. The supervisor may even end while the child is starting.
+  const stopOrphan = (): void => stop('the supervisor has ended', 0);
+  if (port.connected === true) port.on('disconnect', stopOrphan);
+  else if (port.connected === false) stopOrphan();
+  watchParent(port, () => stop('the parent process has ended', 0));
+  port.on('uncaughtException', (error) => {
+    logger.fatal({ err: error }, 'uncaught exception');
+    stop('uncaught exception', 1);
+  });
+  port.on('unhandledRejection', (error) => {
+    logger.fatal({ err: error }, 'unhandled rejection');
+    stop('unhandled rejection', 1);
+  });
+}
+
+/** Stops all parts in reverse order, even if some of them fail. Returns whether all stopped without errors. */
+export async function stopAll(parts: readonly Stoppable[], logger: Logger): Promise<boolean> {
+  let clean = true;
+  for (const part of [...parts].reverse()) {
+    try {
+      await part.stop();
+    } catch (error) {
+      clean = false;
+      logger.error({ err: error, part: part.name }, 'failed to stop a part');
+    }
+  }
+  return clean;
+}

@@ -1,0 +1,32 @@
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { collectDefaultMetrics, Gauge, Registry } from 'prom-client';
+import { release } from '../process/release.ts';
+import { exposeEventLoopLag, withoutLagTimer } from './event-loop-lag.ts';
+
+/** Creates the metrics registry of a process. It includes Node's default metrics; every series has the labels `service` and `instance`. */
+export function createMetrics(service: string, instance: string): Registry {
+  const registry = new Registry();
+  registry.setDefaultLabels({ service, instance });
+  collectDefaultMetrics({ register: registry, ...withoutLagTimer });
+  exposeEventLoopLag(registry);
+  const { version, commit } = release();
+  new Gauge({
+    name: 'grapevine_build_info',
+    help: 'Always 1; the labels are the version and the commit of this process.',
+    labelNames: ['version', 'commit'],
+    aggregator: 'max',
+    registers: [registry],
+  }).set({ version, commit }, 1);
+  return registry;
+}
+
+/** Responds to `GET /metrics` in the Prometheus text format. */
+export async function serveMetrics(
+  registry: Registry,
+  _request: IncomingMessage,
+  response: ServerResponse,
+): Promise<void> {
+  const body = await registry.metrics();
+  response.writeHead(200, { 'content-type': registry.contentType });
+  response.end(body);
+}
