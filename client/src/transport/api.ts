@@ -27,11 +27,14 @@ export interface Call {
   readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';
   /** With its query. */
   readonly path: string;
-  /** Is sent as JSON. */
+  /** Is sent as JSON. A function returns the body for each attempt. */
   readonly body?: unknown;
   readonly headers?: Readonly<Record<string, string>>;
-  /** Returns the error that a response contains although its status says success. */
-  readonly errorIn?: (response: unknown) => GrapevineError | undefined;
+  /**
+   * Returns the error that a response contains although its status says success. With `mayRenew`, the error `FORBIDDEN` is not final: the call is
+   * sent again with a new token, or if there is none, this function gets the same response without `mayRenew`.
+   */
+  readonly errorIn?: (response: unknown, mayRenew: boolean) => GrapevineError | undefined;
 }
 
 export interface CallOptions extends RequestOptions {
@@ -78,15 +81,10 @@ export class Api {
 
   /** Returns the JSON of the response. Retries what can succeed later, and throws `GrapevineError`. */
   async call(call: Call, options: CallOptions): Promise<unknown> {
-    const body = JSON.stringify(call.body);
     const lastRetryMs = Date.now() + options.retryForMs;
     for (let attempt = 0; ; attempt++) {
       try {
-        const response = await this.#sendAuthorized(call, body, options);
-        const error = call.errorIn?.(response);
-        if (error?.retryable !== true) this.connection.works(this);
-        if (error !== undefined) throw error;
-        return response;
+        return await this.#sendAuthorized(call, options);
       } catch (error) {
         if (!(error instanceof GrapevineError && error.retryable)) throw error;
         // A read that gets `NOT_YET` only waits for its messages, while other calls work.
@@ -100,26 +98,59 @@ export class Api {
   }
 
   /** Sends a request that the server refused for its token once more if there is a new token. */
-  async #sendAuthorized(call: Call, body: string | undefined, options: CallOptions): Promise<unknown> {
+  async #sendAuthorized(call: Call, options: CallOptions): Promise<unknown> {
+    const { credentials } = this;
     const { signal, isLongPoll = false } = options;
-    for (let isRenewed = false; ; isRenewed = true) {
-      const token = this.credentials.ready ?? (await inTime(this.credentials.token(), signal));
-      const headers = {
-        ...call.headers,
+    for (let mayRenew = credentials.isRenewable; ; mayRenew = false) {
+      const token = credentials.ready ?? (await inTime(credentials.token(), signal));
+      const sentMs = Date.now();
+      let response: unknown;
+      try {
+        response = await this.#send(call, token, options);
+        return this.#checked(call, response, mayRenew);
+      } catch (error) {
+        const code = error instanceof GrapevineError ? error.code : undefined;
+        if (code === 'FORBIDDEN' && mayRenew) {
+          if (await this.replaceToken(token, signal)) continue;
+          if (response !== undefined) return this.#checked(call, response, false);
+        }
+        if (code !== 'UNAUTHENTICATED' && code !== 'REVOKED') throw error;
+        const hasExpired = isLongPoll && credentials.isRenewable && Date.now() - sentMs >= refusedLaterMs;
+        if (!mayRenew && !hasExpired) throw error;
+        credentials.discard(token);
+      }
+    }
+  }
+
+  /** Asks the application for a token instead of one that got `FORBIDDEN`. Returns whether another one has arrived in time. */
+  replaceToken(forbidden: string, signal: AbortSignal | undefined): Promise<boolean> {
+    return unlessAborted(
+      inTime(this.credentials.replace(forbidden), undefined).catch(() => false),
+      signal,
+    );
+  }
+
+  #send({ method, path, body, headers }: Call, token: string, options: CallOptions): Promise<unknown> {
+    const request = {
+      method,
+      url: this.url + path,
+      headers: {
+        ...headers,
         authorization: `Bearer ${token}`,
         ...(body === undefined ? {} : { 'content-type': 'application/json' }),
         accept: 'application/json',
-      };
-      const sentMs = Date.now();
-      try {
-        return await sendJson(this.#fetch, { method: call.method, url: this.url + call.path, headers, body }, options);
-      } catch (error) {
-        const isRefused = error instanceof GrapevineError && ['UNAUTHENTICATED', 'REVOKED'].includes(error.code);
-        const hasExpired = isLongPoll && Date.now() - sentMs >= refusedLaterMs;
-        if (!isRefused || (isRenewed && !hasExpired)) throw error;
-        if (!(await inTime(this.credentials.replace(token), signal))) throw error;
-      }
-    }
+      },
+      body: JSON.stringify(typeof body === 'function' ? body() : body),
+    };
+    return sendJson(this.#fetch, request, options);
+  }
+
+  /** Returns a response, or throws the error in it. */
+  #checked({ errorIn }: Call, response: unknown, mayRenew: boolean): unknown {
+    const error = errorIn?.(response, mayRenew);
+    if (error?.retryable !== true) this.connection.works(this);
+    if (error !== undefined) throw error;
+    return response;
   }
 }
 

@@ -1,8 +1,8 @@
 import { GrapevineError } from '../client-error.ts';
 
 /**
- * A token, or a function that returns a new one. The function is called when the first token is needed, and whenever the
- * server no longer accepts the last one.
+ * A token, or a function that returns a new one. The function is called when the first token is needed, whenever the
+ * server no longer accepts the last one, and once for a call that the last one does not permit.
  */
 export type TokenSource = string | (() => string | Promise<string>);
 
@@ -12,44 +12,56 @@ const tokenPattern = /^[\w.~+-]+$/;
 /** The token that a client sends, shared by all its calls. */
 export class Credentials {
   readonly #source: TokenSource;
-  #current: Promise<string> | undefined;
-  #ready: string | undefined;
+  #token: string | undefined;
+  /** The call of the application's function that has not returned. There is never a second one. */
+  #loading: Promise<string> | undefined;
 
   constructor(source: TokenSource) {
     this.#source = source;
   }
 
-  /** The result of `token`, if it need not be waited for. */
-  get ready(): string | undefined {
-    return this.#ready;
-  }
-
-  /** Throws `UNAUTHENTICATED` if there is no usable token, and `CONNECTION_FAILED` if the application's function fails. */
-  token(): Promise<string> {
-    if (this.#current !== undefined) return this.#current;
-    const loading = this.#load();
-    loading.then(
-      (token) => {
-        this.#ready = token;
-      },
-      () => this.#forget(loading),
-    );
-    this.#current = loading;
-    return loading;
-  }
-
-  /** Forgets a token that the server refused. Returns whether there can be another one. */
-  async replace(refused: string): Promise<boolean> {
-    const current = this.#current;
-    if (current !== undefined && (await current.catch(() => refused)) === refused) this.#forget(current);
+  /** Whether there can be another token than the current one. */
+  get isRenewable(): boolean {
     return typeof this.#source === 'function';
   }
 
-  /** Other calls may have replaced it meanwhile. */
-  #forget(token: Promise<string>): void {
-    if (this.#current !== token) return;
-    this.#current = undefined;
-    this.#ready = undefined;
+  /** The result of `token`, if it need not be waited for. */
+  get ready(): string | undefined {
+    return this.#token;
+  }
+
+  /** Throws `UNAUTHENTICATED` if there is no usable token, and `CONNECTION_FAILED` if the application's function fails. */
+  async token(): Promise<string> {
+    return this.#token ?? this.#next();
+  }
+
+  /** Forgets a token that the server no longer accepts, unless another call has replaced it already. */
+  discard(refused: string): void {
+    if (this.#token === refused) this.#token = undefined;
+  }
+
+  /** Gets a token that is issued after this call. The current one stays in use until then, and if this throws, as `token` does. */
+  async renew(): Promise<string> {
+    await this.#loading?.catch(() => undefined);
+    return this.#next();
+  }
+
+  /** Tries to replace a token that lacks a permission, and returns whether there is another one. If not, it is still good for other calls. */
+  async replace(forbidden: string): Promise<boolean> {
+    if (this.#token === forbidden) await this.#next().catch(() => undefined);
+    return this.#token !== forbidden;
+  }
+
+  #next(): Promise<string> {
+    this.#loading ??= this.#load()
+      .then((token) => {
+        this.#token = token;
+        return token;
+      })
+      .finally(() => {
+        this.#loading = undefined;
+      });
+    return this.#loading;
   }
 
   async #load(): Promise<string> {

@@ -4,6 +4,12 @@ import { reasonOf } from './retry.ts';
 /** Longest wait for one response, in milliseconds: above the gateway's own limit, so that its reason is seen. */
 export const defaultTimeoutMs = 35_000;
 
+/** What web servers respond to a path that they do not pass on: an error, or the page of a single-page application. */
+const unroutedStatuses = [200, 403, 404, 405];
+/** What the gateway says then. Its code, `NOT_FOUND`, is also that of a missing message. */
+const noRoute = 'No route has this path.';
+const routeHint = 'Check that the gateway and each proxy in front of it have a route for this path.';
+
 export interface JsonRequest {
   readonly method: string;
   readonly url: string;
@@ -84,17 +90,21 @@ export async function sendJson(
 
 function resultOf(url: string, response: Response, text: string): unknown {
   const { ok, status } = response;
+  const hint = unroutedStatuses.includes(status) ? ` ${routeHint}` : '';
   let result: { readonly errors?: readonly unknown[] } | null;
   try {
     result = JSON.parse(text);
   } catch {
-    throw new TransportError('no JSON', `${url} responded with status ${status} and without JSON.`, { url, response });
+    const message = `${url} responded with status ${status} and without JSON.${hint}`;
+    throw new TransportError('no JSON', message, { url, response });
   }
   if (ok) return result;
   const graphqlError = result?.errors?.[0];
   const description = `${url} responded with status ${status}.`;
   const { code, message, retryAfterSeconds } = errorFrom(graphqlError ?? result, description, '');
-  if (code === '' && graphqlError === undefined) throw new TransportError('no error code', message, { url, response });
+  if (code === '' && graphqlError === undefined)
+    throw new TransportError('no error code', message + hint, { url, response });
+  if (message === noRoute) throw new GrapevineError(code, `${description}${hint}`);
   throw new GrapevineError(code || codeOf(status), message, retryAfterSeconds ?? retryAfterOf(response));
 }
 
