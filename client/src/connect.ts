@@ -9,7 +9,8 @@
  */
 
 import { errorFrom, type GrapevineError } from './client-error.ts';
-import { draftOf, type Message, type MessageData, messageFields, messageFrom, type PublishOptions } from './message.ts';
+import { documents } from './documents.ts';
+import { draftOf, type Message, type MessageData, messageFrom, type PublishOptions } from './message.ts';
 import { Outbox, type OutboxOptions, type RefusedMessage } from './publishing/outbox.ts';
 import { type Copies, type Published, publishDraft, publishDrafts } from './publishing/publishing.ts';
 import type { Job } from './queues/job.ts';
@@ -100,11 +101,6 @@ export interface Page<Body = unknown> {
 /** How long `publish` and reads retry, in milliseconds: a restarted server is back by then. */
 const retryForMs = 30_000;
 
-const paging = `query ($topic: String!, $first: Int, $after: String, $last: Int, $before: String, $newestPerKey: Boolean, $consistencyToken: String) {
-  messages(topic: $topic, first: $first, after: $after, last: $last, before: $before, newestPerKey: $newestPerKey, consistencyToken: $consistencyToken) {
-    edges { node { ${messageFields} } }
-    pageInfo { hasNextPage hasPreviousPage startCursor endCursor }
-    consistencyToken } }`;
 interface PageData {
   readonly messages: {
     readonly edges: readonly { readonly node: MessageData }[];
@@ -117,11 +113,6 @@ interface PageData {
     readonly consistencyToken: string;
   };
 }
-
-const listingTopics = `query ($after: String) {
-  topics(first: 100, after: $after) { edges { cursor node { name } } pageInfo { hasNextPage } } }`;
-const proving = `query ($id: ID!) { inclusionProof(id: $id) {
-  id origin seq treeSize path entry head { origin size root hlc publicKey signature } } }`;
 
 /** Opens nothing yet: connections are made when they are needed. */
 export function connect(options: ConnectOptions): Grapevine {
@@ -186,7 +177,7 @@ export class Grapevine {
     const { signal, ...selection } = options;
     const { edges, pageInfo, consistencyToken } = await this.#reads.read(async (required, call) => {
       const variables = { ...selection, topic, consistencyToken: required };
-      const { messages } = await this.#api.graphql<PageData>(paging, variables, call);
+      const { messages } = await this.#api.graphql<PageData>(documents.page, variables, call);
       this.#api.coverage.add(messages.consistencyToken, required);
       return messages;
     }, this.#call(signal));
@@ -224,7 +215,7 @@ export class Grapevine {
     type Data = { readonly topics: { readonly edges: readonly Edge[]; readonly pageInfo: { hasNextPage: boolean } } };
     const names: string[] = [];
     for (let after: string | undefined; ; ) {
-      const { topics } = await this.#api.graphql<Data>(listingTopics, { after }, this.#call(signal));
+      const { topics } = await this.#api.graphql<Data>(documents.topics, { after }, this.#call(signal));
       for (const { node } of topics.edges) names.push(node.name);
       after = topics.edges.at(-1)?.cursor;
       if (!topics.pageInfo.hasNextPage) return names;
@@ -233,7 +224,7 @@ export class Grapevine {
 
   /** The proof that a message is in its origin's signed log, for `verifyMessageProof` of `grapevine/verifier`. */
   async proof(id: string): Promise<unknown> {
-    const data = await this.#api.graphql<{ inclusionProof: unknown }>(proving, { id }, this.#call(undefined));
+    const data = await this.#api.graphql<{ inclusionProof: unknown }>(documents.proof, { id }, this.#call(undefined));
     return data.inclusionProof;
   }
 

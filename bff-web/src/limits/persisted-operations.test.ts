@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
+import { documents } from '@grapevine/client/documents.ts';
 import { startWeb, type WebUnderTest } from '../web.fixture.ts';
 import { PersistedOperations } from './persisted-operations.ts';
 
@@ -61,14 +62,15 @@ test('rejects malformed hashes and hashes of other documents', async () => {
   }
 });
 
-test('if only listed documents are allowed, all others are rejected, however they are sent', async () => {
+test('if only listed documents are allowed, all but the client library’s are rejected, however they are sent', async () => {
   const file = join(folder, 'listed.json');
   writeFileSync(file, JSON.stringify({ [sha256(text)]: text }));
   const own = await startWeb(1, { persistedOperationsFile: file, persistedOnly: true });
   try {
     assert.equal((await post(naming(sha256(text)), own)).status, 200);
     assert.equal((await post({ query: text }, own)).status, 200);
-    const other = '{ __typename }';
+    assert.equal((await post({ query: documents.topics }, own)).status, 200);
+    const other = '{ name: __typename }';
     for (const body of [{ query: other }, { query: other, ...naming(sha256(other)) }]) {
       const { status, body: answer } = await post(body, own);
       assert.deepEqual([status, answer.errors?.[0]?.extensions.code], [403, 'OPERATION_NOT_ALLOWED']);

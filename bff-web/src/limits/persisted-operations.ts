@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
+import { documents as libraryDocuments } from '@grapevine/client/documents.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { decodeText } from '@grapevine/shared/files/decode-text.ts';
 import type { GraphQLParams, Plugin } from 'graphql-yoga';
@@ -26,20 +27,20 @@ export function usePersistedOperations(persisted: PersistedOperations): Plugin {
  */
 export class PersistedOperations {
   readonly #fixed: ReadonlyMap<string, string>;
-  readonly #fixedTexts: ReadonlySet<string>;
+  readonly #allowedTexts: ReadonlySet<string>;
   readonly #only: boolean;
   readonly #registered = new LRUCache<string, string>({ max: maxRegistered });
 
-  /** With `only`, no documents outside the file may be executed. Throws `CONFIG_INVALID` for an invalid file. */
+  /** With `only`, no documents but those of the file and of the client library may be executed. Throws `CONFIG_INVALID` for an invalid file. */
   constructor({ file, only }: { readonly file?: string | undefined; readonly only: boolean }) {
     this.#fixed = file === undefined ? new Map() : readDocuments(file);
-    this.#fixedTexts = new Set(this.#fixed.values());
+    this.#allowedTexts = new Set([...this.#fixed.values(), ...Object.values(libraryDocuments)]);
     this.#only = only;
   }
 
   /**
    * Returns `request`, whose members need not be validated yet, with the document for its hash. Throws `PERSISTED_QUERY_NOT_FOUND` for an
-   * unknown hash, `OPERATION_NOT_ALLOWED` for a document that is not in the file if only those are allowed, and `BAD_REQUEST` for a malformed
+   * unknown hash, `OPERATION_NOT_ALLOWED` for a document that is not allowed, and `BAD_REQUEST` for a malformed
    * hash or one that does not match the document.
    */
   resolve(request: GraphQLParams): GraphQLParams {
@@ -71,7 +72,7 @@ export class PersistedOperations {
 
   #allowed(request: GraphQLParams): GraphQLParams {
     const { query } = request;
-    if (!this.#only || typeof query !== 'string' || this.#fixedTexts.has(query)) return request;
+    if (!this.#only || typeof query !== 'string' || this.#allowedTexts.has(query)) return request;
     throw new GrapevineError(
       'OPERATION_NOT_ALLOWED',
       'This server executes only persisted operations from its operator’s list.',

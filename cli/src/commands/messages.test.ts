@@ -24,7 +24,7 @@ test('prints all pages, each with the token of the one before', async () => {
     '2026-01-01T00:00:00.000Z ada  two\\u001b[31m',
   ]);
   const [, second] = gateway.requests.map(({ body }) => body as { query: string; variables: object });
-  assert.deepEqual(second?.variables, { topic: 'hello', first: 100, after: 'c', token: 'after-1' });
+  assert.deepEqual(second?.variables, { topic: 'hello', first: 100, after: 'c', consistencyToken: 'after-1' });
 });
 
 test('--newest-per-key prints the state with its keys', async () => {

@@ -1,9 +1,9 @@
+import { documents } from '@grapevine/client/documents.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { requireTopicName } from '@grapevine/shared/contracts/topic-name.ts';
 import type { Command } from 'commander';
 import { z } from 'zod';
 import { gatewayFor } from '../calls/gateway-client.ts';
-import { printedFields, printedMessageSchema } from '../calls/message-fields.ts';
 import { addTargetOptions, type TargetOptions } from '../calls/target.ts';
 import { type Context, stopSignal } from '../context.ts';
 import { messageLine } from '../terminal/message-line.ts';
@@ -16,21 +16,20 @@ interface MessagesOptions extends TargetOptions {
   readonly json?: boolean;
 }
 
+/** `--json` prints the fields in this order, and then the others. */
+const messageSchema = z.looseObject({
+  author: z.string(),
+  createdAt: z.string(),
+  key: z.string().nullable(),
+  body: z.string(),
+});
 const pageSchema = z.object({
   messages: z.object({
-    edges: z.array(z.object({ node: printedMessageSchema })),
+    edges: z.array(z.object({ node: messageSchema })),
     pageInfo: z.object({ hasNextPage: z.boolean(), endCursor: z.string().nullable() }),
     consistencyToken: z.string(),
   }),
 });
-
-const query = `query ($topic: String!, $first: Int, $last: Int, $after: String, $newestPerKey: Boolean, $token: String) {
-  messages(topic: $topic, first: $first, last: $last, after: $after, newestPerKey: $newestPerKey, consistencyToken: $token) {
-    edges { node { ${printedFields} } }
-    pageInfo { hasNextPage endCursor }
-    consistencyToken
-  }
-}`;
 
 export function addMessages(program: Command, context: Context): void {
   const command = program
@@ -54,22 +53,23 @@ Examples:
     const client = await gatewayFor(context, options);
     const { last, newestPerKey } = options;
     using stop = stopSignal(context.host);
-    let position: { readonly after?: string | null; readonly token?: string } = {};
+    let position: { readonly after?: string | null; readonly consistencyToken?: string } = {};
     while (!stop.aborted) {
       const bounds = last === undefined ? { first: limits.pageSize } : { last };
-      const { messages } = await client.graphql(pageSchema, query, { topic, newestPerKey, ...bounds, ...position });
+      const variables = { topic, newestPerKey, ...bounds, ...position };
+      const { messages } = await client.graphql(pageSchema, documents.placedPage, variables);
       const { edges, pageInfo, consistencyToken } = messages;
       for (const { node } of edges) print(context, node, options);
       if (last !== undefined || !pageInfo.hasNextPage) return;
       // With the token, the next page includes everything that this one covered.
-      position = { after: pageInfo.endCursor, token: consistencyToken };
+      position = { after: pageInfo.endCursor, consistencyToken };
     }
   });
 }
 
 function print(
   { stdout }: Context,
-  message: z.output<typeof printedMessageSchema>,
+  message: z.output<typeof messageSchema>,
   { json, newestPerKey }: MessagesOptions,
 ): void {
   const { createdAt, author, key, body } = message;

@@ -23,7 +23,14 @@ async function streamingGateway(onSubscribe: (stream: Stream, since: string) => 
       if (type !== 'subscribe') return;
       const send = (bodies: readonly string[], firstToken = 0): void => {
         for (const [i, body] of bodies.entries()) {
-          const message = { author: 'ada', createdAt: '2026-01-01T00:00:00.000Z', key: null, body };
+          const message = {
+            id: `id-${i}`,
+            topic: 'hello',
+            author: 'ada',
+            createdAt: '2026-01-01T00:00:00.000Z',
+            key: null,
+            body,
+          };
           reply('next', { data: { event: { consistencyToken: `token-${firstToken + i}`, message } } });
         }
       };
@@ -65,13 +72,15 @@ test('a stream that breaks before its first message resumes at its start', async
   assert.deepEqual(gateway.asked, ['token-now', 'token-now']);
 });
 
-test('--json prints each message with its consistency token', async () => {
+test('--json prints each message with its consistency token, with the fields in a fixed order', async () => {
   await using gateway = await streamingGateway(({ send }) => send(['one']));
   const { stdout } = await runCommand(['tail', 'hello', '--json', '--since', 'start', ...gateway.target], {
     stopAfter: (text) => text.includes('\n'),
   });
-  const { body, consistencyToken } = JSON.parse(stdout);
-  assert.deepEqual({ body, consistencyToken }, { body: 'one', consistencyToken: 'token-0' });
+  assert.equal(
+    stdout,
+    '{"id":"id-0","author":"ada","createdAt":"2026-01-01T00:00:00.000Z","body":"one","topic":"hello","key":null,"consistencyToken":"token-0"}\n',
+  );
 });
 
 test('a rejected request ends the command', async () => {

@@ -1,9 +1,8 @@
-import { messagesQuery } from '@grapevine/client/reading/subscriptions.ts';
+import { documents } from '@grapevine/client/documents.ts';
 import { requireTopicName } from '@grapevine/shared/contracts/topic-name.ts';
 import type { Command } from 'commander';
 import { z } from 'zod';
 import { gatewayFor } from '../calls/gateway-client.ts';
-import { printedFields, printedMessageSchema } from '../calls/message-fields.ts';
 import { addTargetOptions, type TargetOptions } from '../calls/target.ts';
 import { type Context, stopSignal } from '../context.ts';
 import { messageLine } from '../terminal/message-line.ts';
@@ -14,10 +13,11 @@ interface TailOptions extends TargetOptions {
   readonly json?: boolean;
 }
 
-const eventSchema = z.object({ consistencyToken: z.string(), message: printedMessageSchema });
+/** `--json` prints the fields in this order, and then the others. */
+const messageSchema = z.looseObject({ id: z.string(), author: z.string(), createdAt: z.string(), body: z.string() });
+const eventSchema = z.object({ consistencyToken: z.string(), message: messageSchema });
 
 /** The topic's current position. The command reads it itself, so that it fails at once if the gateway is unreachable. */
-const positionQuery = 'query ($topic: String!) { messages(topic: $topic, last: 1) { consistencyToken } }';
 const positionSchema = z.object({ messages: z.object({ consistencyToken: z.string() }) });
 
 export function addTail(program: Command, context: Context): void {
@@ -42,10 +42,10 @@ Examples:
     const { stdout, stderr } = context;
     using signal = stopSignal(context.host);
     const since =
-      options.since ?? (await client.graphql(positionSchema, positionQuery, { topic })).messages.consistencyToken;
+      options.since ?? (await client.graphql(positionSchema, documents.present, { topic })).messages.consistencyToken;
     const onLost = ({ message }: Error): void =>
       void stderr.write(`grapevine: lost the stream (${printableLine(message)}); reconnecting\n`);
-    const events = client.follow(eventSchema, messagesQuery(printedFields), { topic, since, signal, onLost });
+    const events = client.follow(eventSchema, documents.placedMessageAdded, { topic, since, signal, onLost });
     for await (const { message, consistencyToken } of events) {
       const text =
         options.json === true

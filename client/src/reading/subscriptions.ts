@@ -1,5 +1,6 @@
 import { GrapevineError } from '../client-error.ts';
-import { type Message, type MessageData, messageFields, messageFrom } from '../message.ts';
+import { documents } from '../documents.ts';
+import { type Message, type MessageData, messageFrom } from '../message.ts';
 import { oneByOne } from '../publishing/one-by-one.ts';
 import type { Api } from '../transport/api.ts';
 import { pause, pauseMs } from '../transport/retry.ts';
@@ -46,20 +47,13 @@ export interface Feed<Event extends Resumable, Item> {
   readonly itemOf: (event: Event) => Item;
 }
 
-/** Returns the query of a feed of messages with these fields. */
-export function messagesQuery(fields: string): string {
-  return `subscription ($topic: String!, $since: String, $newestPerKey: Boolean) {
-  event: messageAdded(topic: $topic, since: $since, newestPerKey: $newestPerKey) { message { ${fields} } consistencyToken } }`;
-}
-
 const messageFeed: Feed<Resumable & { readonly message: MessageData }, LiveMessage> = {
-  query: messagesQuery(messageFields),
+  query: documents.messageAdded,
   itemOf: ({ message, consistencyToken }) => ({ ...messageFrom(message), consistencyToken }),
 };
 
 const erasureFeed: Feed<Erasure, Erasure> = {
-  query: `subscription ($topic: String!, $since: String) {
-  event: messageErased(topic: $topic, since: $since) { id consistencyToken } }`,
+  query: documents.messageErased,
   itemOf: (event) => event,
 };
 
@@ -68,9 +62,6 @@ interface FeedVariables {
   readonly since: string;
   readonly newestPerKey: boolean | undefined;
 }
-
-const present = `query ($topic: String!, $consistencyToken: String) {
-  messages(topic: $topic, last: 1, consistencyToken: $consistencyToken) { consistencyToken } }`;
 
 /** Where a subscription starts: at `since`, or at the present, which only the server knows. */
 class StartPosition {
@@ -240,7 +231,10 @@ export class Subscriptions {
 
   async #endOf(topic: string, consistencyToken: string | undefined, signal: AbortSignal): Promise<string> {
     const variables = { topic, consistencyToken };
-    const data = await this.#api.graphql<{ messages: Resumable }>(present, variables, { signal, retryForMs: 0 });
+    const data = await this.#api.graphql<{ messages: Resumable }>(documents.present, variables, {
+      signal,
+      retryForMs: 0,
+    });
     return data.messages.consistencyToken;
   }
 }

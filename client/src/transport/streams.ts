@@ -1,4 +1,5 @@
 import { GrapevineError } from '../client-error.ts';
+import { documents } from '../documents.ts';
 import { type Api, graphqlPath } from './api.ts';
 import { LiveConnection, type SocketConstructor } from './live-connection.ts';
 import { pause, pauseMs, reasonOf, unlessAborted } from './retry.ts';
@@ -133,7 +134,7 @@ export class Streams {
         // Before any request: a page that is being left would otherwise not get into the back/forward cache.
         await pause(pauseMs(this.#reconnects++, last), signal);
         // Browsers hide why a WebSocket was refused. This request gets the reason, and a new token if the last one has expired.
-        await this.#api.graphql('{ __typename }', {}, { signal, retryForMs: 0 });
+        await this.#api.graphql(documents.ping, {}, { signal, retryForMs: 0 });
         const connection = this.#connection(await this.#access(signal));
         await unlessAborted(connection.ready, signal).finally(() => signal.aborted && connection.closeIfUnused());
         return;

@@ -349,7 +349,7 @@ const bffWeb = z
       .boolean()
       .default(false)
       .describe(
-        'Whether only documents in persistedOperationsFile are executed. All others are rejected with OPERATION_NOT_ALLOWED.',
+        'Whether only documents in persistedOperationsFile and those of the client library are executed. All others are rejected with OPERATION_NOT_ALLOWED.',
       ),
     slowReaderMs,
   })

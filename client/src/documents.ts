@@ -1,0 +1,48 @@
+/**
+ * Every GraphQL document that the library sends. bff-web executes them even if it allows only persisted operations, so none may do more than the
+ * caller's scopes allow by the other APIs. Servers of the previous release reject a document with a field or argument that they do not know,
+ * even an unused one: a new feature gets a document of its own.
+ */
+import { messageFields } from './message.ts';
+
+/** The command line and the console also show the place of a message in its log. */
+const placedFields = `${messageFields} origin seq`;
+
+const page = (fields: string): string => `query (
+  $topic: String!, $first: Int, $after: String, $last: Int, $before: String, $newestPerKey: Boolean, $consistencyToken: String
+) {
+  messages(
+    topic: $topic, first: $first, after: $after, last: $last, before: $before, newestPerKey: $newestPerKey, consistencyToken: $consistencyToken
+  ) {
+    edges { node { ${fields} } }
+    pageInfo { hasNextPage hasPreviousPage startCursor endCursor }
+    consistencyToken } }`;
+
+const messageAdded = (
+  fields: string,
+): string => `subscription ($topic: String!, $since: String, $newestPerKey: Boolean) {
+  event: messageAdded(topic: $topic, since: $since, newestPerKey: $newestPerKey) { message { ${fields} } consistencyToken } }`;
+
+export const documents = {
+  /** Shows whether the server can be reached and accepts the token. */
+  ping: '{ __typename }',
+
+  page: page(messageFields),
+  placedPage: page(placedFields),
+
+  /** The position at which a subscription to new messages starts. */
+  present: `query ($topic: String!, $consistencyToken: String) {
+  messages(topic: $topic, last: 1, consistencyToken: $consistencyToken) { consistencyToken } }`,
+
+  topics: `query ($after: String) {
+  topics(first: 100, after: $after) { edges { cursor node { name } } pageInfo { hasNextPage } } }`,
+
+  proof: `query ($id: ID!) { inclusionProof(id: $id) {
+  id origin seq treeSize path entry head { origin size root hlc publicKey signature } } }`,
+
+  messageAdded: messageAdded(messageFields),
+  placedMessageAdded: messageAdded(placedFields),
+
+  messageErased: `subscription ($topic: String!, $since: String) {
+  event: messageErased(topic: $topic, since: $since) { id consistencyToken } }`,
+} as const;
