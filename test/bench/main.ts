@@ -15,6 +15,7 @@ import { previousRelease } from './previous-release.ts';
 import { publish } from './publish.ts';
 import { publishPath } from './publish-path.ts';
 import { queue } from './queue.ts';
+import { quiet } from './quiet.ts';
 import { reconcile } from './reconcile.ts';
 import { replacedNodes } from './replaced-nodes.ts';
 import { dividedDocument, performanceDocument, reportPage, updatedDocument } from './report-page.ts';
@@ -35,6 +36,7 @@ const benchmarks: readonly Benchmark[] = [
   publish,
   publishPath,
   queue,
+  quiet,
   reconcile,
   replacedNodes,
   scale,

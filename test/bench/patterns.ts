@@ -3,8 +3,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Benchmark } from './harness.ts';
 import { bearerTokens } from './proxies/bearers.ts';
+import { startDefaultCluster } from './publish-path/default-cluster.ts';
 import { putLoad } from './publish-path/load.ts';
-import { startOurStack } from './publish-path/our-stack.ts';
 import { pageRequest, publishRequest, topic } from './publish-path/requests.ts';
 
 const patterns = 100;
@@ -38,7 +38,7 @@ export const patternsCost: Benchmark = {
   prepare: async () => {
     const folder = mkdtempSync(join(tmpdir(), 'grapevine-bench-patterns-'));
     const scriptFile = join(folder, 'load.lua');
-    const stack = await startOurStack(folder);
+    const stack = await startDefaultCluster('grapevine', join(folder, 'ours'));
     const contender = (name: string, tokens: readonly string[]) => ({
       name,
       run: async (duration = seconds) => {
@@ -51,8 +51,8 @@ export const patternsCost: Benchmark = {
       },
     });
     const contenders = [
-      contender(`callers with ${patterns} patterns`, bearerTokens(callers, limitedScopes())),
-      contender(withoutPatterns, bearerTokens(callers)),
+      contender(`callers with ${patterns} patterns`, bearerTokens(callers, stack.tokenKey, limitedScopes())),
+      contender(withoutPatterns, bearerTokens(callers, stack.tokenKey)),
     ];
     for (const { run } of contenders) await run(warmUpSeconds);
     return {

@@ -4,8 +4,9 @@ import { join } from 'node:path';
 import { releasedCheckout } from '../fixtures/released-checkout.ts';
 import type { Benchmark, Contender } from './harness.ts';
 import { type DefaultCluster, startDefaultCluster } from './publish-path/default-cluster.ts';
+import { changeHistory, historyRequests } from './publish-path/history.ts';
 import { putLoad } from './publish-path/load.ts';
-import { changeHistory, userRequestNames, userRequests } from './publish-path/user-requests.ts';
+import { apis, publishRequest } from './publish-path/requests.ts';
 
 const release = 'release 0.2.0';
 /** A request may take a quarter more CPU time than with the release. */
@@ -15,11 +16,14 @@ const clients = 64;
 const complete = { seconds: 3, warmUpRequests: 20_000 };
 const short = { seconds: 2, warmUpRequests: 5_000 };
 
+const publishes = apis.map((api) => publishRequest(api, 1));
+const names = [...publishes.map(({ name }) => name), ...apis.map((api) => `${api} page that has changed`)];
+
 /** What the requests of users cost in the default cluster, compared with the last release. */
 export const previousRelease: Benchmark = {
   name: 'previous-release',
   title: `default cluster, ${clients} clients, CPU time of all processes`,
-  figures: userRequestNames.map((what) => ({ what, unit: 'µs', better: 'lower', targets: [budget] })),
+  figures: names.map((what) => ({ what, unit: 'µs', better: 'lower', targets: [budget] })),
   rounds: 5,
   prepare: async (quick) => {
     const { seconds, warmUpRequests } = quick ? short : complete;
@@ -30,12 +34,12 @@ export const previousRelease: Benchmark = {
       await startDefaultCluster(release, join(folder, 'released'), releasedCheckout()),
     ];
     const contenderOf = async (cluster: DefaultCluster): Promise<Contender> => {
-      const requests = await userRequests(cluster);
+      const requests = [...publishes, ...(await historyRequests(cluster))];
       const measure = async (part: number) => {
         const request = requests[part];
         if (request === undefined) throw new RangeError(`Expected a part below ${requests.length}, found ${part}.`);
         await changeHistory(cluster);
-        return putLoad(cluster, request, load);
+        return putLoad(cluster, { ...request, tokens: [cluster.token] }, load);
       };
       for (const part of requests.keys()) {
         for (let made = 0; made < warmUpRequests; ) made += (await measure(part)).requests;
@@ -45,7 +49,7 @@ export const previousRelease: Benchmark = {
     const contenders: Contender[] = [];
     for (const cluster of clusters) contenders.push(await contenderOf(cluster));
     return {
-      parts: userRequestNames.length,
+      parts: names.length,
       contenders,
       close: async () => {
         for (const cluster of clusters) await cluster.close();

@@ -1,5 +1,6 @@
 /** What a process costs, as Linux counts it. */
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
 
 /** Linux counts CPU time in ticks of a hundredth of a second, on every architecture that Node runs on. */
 const tickMicroseconds = 10_000;
@@ -24,4 +25,11 @@ export function privateMegabytes(pid: number): number {
     else if (!isDatabase) kilobytes += Number(/^Private_(?:Clean|Dirty): +(\d+) kB$/.exec(line)?.[1] ?? 0);
   }
   return (kilobytes * 1024) / bytesPerMb;
+}
+
+/** Returns the space that the files in `folder` take on the disk, without their holes. */
+export function diskBytes(folder: string): number {
+  const names = readdirSync(folder, { recursive: true, encoding: 'utf8' });
+  const blocks = names.map((name) => statSync(join(folder, name), { throwIfNoEntry: false })?.blocks ?? 0);
+  return 512 * blocks.reduce((sum, one) => sum + one, 0);
 }

@@ -3,13 +3,23 @@ import { createHmac, randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** Signs the tokens. */
-export const secret = randomBytes(32);
+/** Signs tokens with HS256. */
+export interface TokenKey {
+  readonly kid: string;
+  readonly secret: Buffer;
+}
+
+/** The key in the files of `keyFiles`. */
+export const benchKey: TokenKey = { kid: 'bench', secret: randomBytes(32) };
 
 /** Tokens of `count` principals, valid for an hour. By default, they may read and write all messages. */
-export function bearerTokens(count: number, scope = 'messages:read messages:write'): readonly string[] {
+export function bearerTokens(
+  count: number,
+  { kid, secret } = benchKey,
+  scope = 'messages:read messages:write',
+): readonly string[] {
   const exp = Math.floor(Date.now() / 1_000) + 3_600;
-  const header = encoded({ alg: 'HS256', kid: 'bench' });
+  const header = encoded({ alg: 'HS256', kid });
   return Array.from({ length: count }, (_, i) => {
     const claims = { iss: 'grapevine', aud: 'grapevine', sub: `caller-${i}`, exp, scope };
     const text = `${header}.${encoded(claims)}`;
@@ -20,7 +30,7 @@ export function bearerTokens(count: number, scope = 'messages:read messages:writ
 /** Writes the key files and returns the settings that refer to them. */
 export function keyFiles(folder: string): Readonly<Record<string, string>> {
   const [jwks, edgeKey] = [join(folder, 'jwks.json'), join(folder, 'edge.key')];
-  const key = { kty: 'oct', alg: 'HS256', kid: 'bench', k: secret.toString('base64url') };
+  const key = { kty: 'oct', alg: 'HS256', kid: benchKey.kid, k: benchKey.secret.toString('base64url') };
   writeFileSync(jwks, JSON.stringify({ keys: [key] }));
   writeFileSync(edgeKey, randomBytes(32).toString('hex'));
   return { GRAPEVINE_GATEWAY__AUTH__JWKS_FILE: jwks, GRAPEVINE_SECRETS__EDGE_KEY_FILE: edgeKey };

@@ -2,8 +2,10 @@ import { execFile } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { cpuMicroseconds } from '../process-cost.ts';
-import { type PathRequest, wrkScript } from './requests.ts';
+import { bearerTokens } from '../proxies/bearers.ts';
+import type { PathRequest } from './requests.ts';
 import type { Stack } from './stack.ts';
+import { wrkScript } from './wrk-script.ts';
 
 export interface Measured {
   readonly requests: number;
@@ -24,13 +26,15 @@ export interface Load {
   readonly scriptFile: string;
 }
 
+const callers = 100;
+
 /** Sends `request` for some seconds. Each client waits for its response before it sends the next request. Fails on any error. */
 export async function putLoad(
   stack: Stack,
   request: PathRequest,
   { clients, seconds, scriptFile }: Load,
 ): Promise<Measured> {
-  writeFileSync(scriptFile, wrkScript(request));
+  writeFileSync(scriptFile, wrkScript(request, request.tokens ?? bearerTokens(callers, stack.tokenKey)));
   const options = ['--latency', '--timeout=30s', `--connections=${clients}`, '--threads=1', `--duration=${seconds}s`];
   const before = stack.processes.map(({ pid }) => cpuMicroseconds(pid));
   const url = `http://127.0.0.1:${stack.port}`;

@@ -8,8 +8,8 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { formatted } from '../harness.ts';
 import { installRivals } from '../rivals.ts';
+import { startDefaultCluster } from './default-cluster.ts';
 import { putLoad } from './load.ts';
-import { startOurStack } from './our-stack.ts';
 import { apis, pageRequest, publishRequest } from './requests.ts';
 import type { Stack } from './stack.ts';
 import { startUsualStack } from './usual-stack.ts';
@@ -29,7 +29,7 @@ const { values } = parseArgs({
 const folder = mkdtempSync(join(tmpdir(), 'grapevine-bench-'));
 const stacks: Stack[] = [];
 try {
-  stacks.push(await startOurStack(folder));
+  stacks.push(await startDefaultCluster('grapevine', join(folder, 'ours')));
   if (values.rival) {
     installRivals(console.error);
     stacks.push(await startUsualStack(folder));

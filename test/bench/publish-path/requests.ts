@@ -1,5 +1,4 @@
-/** The requests that both stacks serve, with the same paths and bodies. */
-import { bearerTokens } from '../proxies/bearers.ts';
+/** Requests as the README and Apollo Client 4 send them. Both stacks serve them with the same paths and bodies. */
 
 export interface PathRequest {
   readonly name: string;
@@ -18,60 +17,53 @@ export const placeholder = 'PLACEHOLDER';
 export const apis = ['mobile', 'web'] as const;
 export type Api = (typeof apis)[number];
 
+export const topic = 'orders/eu';
+export const text = 'm'.repeat(256);
 /** Number of messages on a page. */
-export const pageSize = 20;
-export const topic = 'bench';
-const text = 'm'.repeat(256);
+const pageSize = 20;
 
-const publishDocument = `mutation ($input: PublishInput!) {
-  publish(input: $input) { message { id createdAt } heldBy consistencyToken }
+const publishDocument = `mutation Publish($input: PublishInput!) {
+  publish(input: $input) { message { id createdAt __typename } heldBy consistencyToken __typename }
 }`;
-const pageDocument = `query ($topic: String!) {
-  messages(topic: $topic, last: ${pageSize}) { edges { cursor node { id author body createdAt } } pageInfo { hasPreviousPage startCursor } }
+const pageDocument = `query Page($topic: String!, $before: String) {
+  messages(topic: $topic, last: ${pageSize}, before: $before) {
+    edges { cursor node { id author body createdAt __typename } __typename } pageInfo { hasPreviousPage startCursor __typename } __typename
+  }
 }`;
 
-/** Publishes one message; the response is sent once `acks` nodes have it. */
+/** Publishes one message, by REST with an idempotency key. The response is sent once `acks` nodes have it. */
 export function publishRequest(api: Api, acks: number): PathRequest {
-  const name = `${api} publish, acks ${acks}`;
-  if (api === 'web') return graphql(name, publishDocument, { input: { topic, body: text, acks } });
+  if (api === 'web') {
+    return apollo(`web publish, acks ${acks}`, 'Publish', publishDocument, { input: { topic, body: text, acks } });
+  }
   return {
-    name,
+    name: `mobile publish with a key, acks ${acks}`,
     method: 'POST',
-    path: `/mobile/v1/topics/${topic}/messages?acks=${acks}`,
+    path: messagesPath(topic) + (acks === 1 ? '' : `?acks=${acks}`),
+    headers: { 'Idempotency-Key': placeholder },
     body: JSON.stringify({ body: text }),
+    values: 'unique',
   };
 }
 
-/** Reads the newest messages of a topic. */
-export function pageRequest(api: Api): PathRequest {
+/** Reads the newest messages of a topic, or those before a cursor. */
+export function pageRequest(api: Api, ofTopic = topic, before?: string): PathRequest {
   const name = `${api} page`;
-  if (api === 'web') return graphql(name, pageDocument, { topic });
-  return { name, method: 'GET', path: `/mobile/v1/topics/${topic}/messages?before=end&limit=${pageSize}` };
+  if (api === 'web') return apollo(name, 'Page', pageDocument, { topic: ofTopic, before });
+  return { name, method: 'GET', path: `${messagesPath(ofTopic)}?before=${before ?? 'end'}&limit=${pageSize}` };
 }
 
-function graphql(name: string, query: string, variables: object): PathRequest {
-  return { name, method: 'POST', path: '/web/graphql', body: JSON.stringify({ query, variables }) };
+export function messagesPath(ofTopic: string): string {
+  return `/mobile/v1/topics/${encodeURIComponent(ofTopic)}/messages`;
 }
 
-const usualTokens = bearerTokens(100);
-
-/** Returns a wrk script that sends `request` for its callers in turn. Requests that do not vary are formatted once, so that wrk needs little CPU time. */
-export function wrkScript({ method, path, body, headers, values, tokens = usualTokens }: PathRequest): string {
-  const all = { Host: '127.0.0.1', ...(body === undefined ? {} : { 'Content-Type': 'application/json' }), ...headers };
-  const fields = Object.entries(all).map(([name, value]) => `["${name}"] = fill("${value}")`);
-  const next = values === 'unique' ? `"${crypto.randomUUID()}-" .. at` : 'values[at % #values + 1]';
-  return `local tokens, values, formatted, at = {}, {}, {}, 0
-for token in ("${tokens.join(' ')}"):gmatch("%S+") do tokens[#tokens + 1] = token end
-for value in ("${Array.isArray(values) ? values.join(' ') : '-'}"):gmatch("%S+") do values[#values + 1] = value end
-local function fill(text) return (text:gsub("${placeholder}", ${next})) end
-function request()
-  at = at + 1
-  local token = tokens[at % #tokens + 1]
-  if ${values !== undefined} or not formatted[token] then
-    local headers = { Authorization = "Bearer " .. token, ${fields.join(', ')} }
-    formatted[token] = wrk.format("${method}", fill("${path}"), headers${body === undefined ? '' : `, fill([==[${body}]==])`})
-  end
-  return formatted[token]
-end
-`;
+function apollo(name: string, operationName: string, query: string, variables: object): PathRequest {
+  const extensions = { clientLibrary: { name: '@apollo/client', version: '4.3.8' } };
+  return {
+    name,
+    method: 'POST',
+    path: '/web/graphql',
+    headers: { Accept: 'application/graphql-response+json,application/json;q=0.9' },
+    body: JSON.stringify({ operationName, variables, extensions, query }),
+  };
 }

@@ -1,3 +1,5 @@
+import type { TokenKey } from '../proxies/bearers.ts';
+
 export interface StackProcess {
   readonly name: string;
   readonly pid: number;
@@ -8,7 +10,10 @@ export interface Stack {
   readonly name: string;
   /** Port of its gateway. */
   readonly port: number;
-  /** All processes that take part in a request. */
+  /** Signs tokens that its gateway accepts. */
+  readonly tokenKey: TokenKey;
+  /** Contains one of the three copies of all messages. */
+  readonly copyFolder: string;
   readonly processes: readonly StackProcess[];
   close(): Promise<void>;
 }

@@ -12,6 +12,8 @@ interface RedisClient {
   connect(): Promise<unknown>;
   on(event: 'error', listener: (error: Error) => void): void;
   xAdd(key: string, id: '*', fields: Record<string, string>): Promise<string>;
+  scriptLoad(script: string): Promise<string>;
+  evalSha(sha: string, options: { readonly keys: string[]; readonly arguments: string[] }): Promise<string>;
   xRevRange(key: string, start: string, end: string, options: { readonly COUNT: number }): Promise<StreamItem[]>;
   wait(replicas: number, timeoutMs: number): Promise<number>;
 }
@@ -40,6 +42,7 @@ for (const one of [client, waiting]) {
 
 const waitMs = 5_000;
 const topicSchema = z.string().regex(/^[\w.:/-]{1,200}$/);
+const keySchema = z.string().min(1).max(200).optional();
 const bodySchema = z.strictObject({ body: z.string().max(262_144) });
 const publishQuerySchema = z.object({ acks: z.coerce.number().int().min(1).max(3).default(1) });
 const pageQuerySchema = z.object({
@@ -47,16 +50,31 @@ const pageQuerySchema = z.object({
   limit: z.coerce.number().int().min(1).max(100).default(20),
 });
 
-async function publish(
-  topic: string,
-  author: string,
-  body: string,
-  acks: number,
-): Promise<{ readonly id: string; readonly heldBy: number }> {
-  const fields = { author, body };
-  if (acks === 1) return { id: await client.xAdd(topic, '*', fields), heldBy: 1 };
+/** Appends a message unless its key was used in the last day, and returns its id. A script does both atomically and in one round trip. */
+const appendOnce = await client.scriptLoad(`
+  local id = redis.call('GET', KEYS[2])
+  if id then return id end
+  id = redis.call('XADD', KEYS[1], '*', 'author', ARGV[1], 'body', ARGV[2])
+  redis.call('SET', KEYS[2], id, 'EX', 86400)
+  return id`);
+
+interface Message {
+  readonly topic: string;
+  readonly author: string;
+  readonly body: string;
+  /** The idempotency key. */
+  readonly key?: string | undefined;
+}
+
+function append(redis: RedisClient, { topic, author, body, key }: Message): Promise<string> {
+  if (key === undefined) return redis.xAdd(topic, '*', { author, body });
+  return redis.evalSha(appendOnce, { keys: [topic, `key ${author} ${key}`], arguments: [author, body] });
+}
+
+async function publish(message: Message, acks: number): Promise<{ readonly id: string; readonly heldBy: number }> {
+  if (acks === 1) return { id: await append(client, message), heldBy: 1 };
   return waiting.execute(async (own) => {
-    const [id, replicas] = await Promise.all([own.xAdd(topic, '*', fields), own.wait(acks - 1, waitMs)]);
+    const [id, replicas] = await Promise.all([append(own, message), own.wait(acks - 1, waitMs)]);
     return { id, heldBy: 1 + replicas };
   });
 }
@@ -85,7 +103,8 @@ app.post(path, requireScope('messages:write'), express.json({ limit: '512kb' }),
   const topic = topicSchema.parse(request.params['topic']);
   const { acks } = publishQuerySchema.parse(request.query);
   const { body } = bodySchema.parse(request.body);
-  const result = await publish(topic, request.get('x-user') ?? '', body, acks);
+  const key = keySchema.parse(request.get('idempotency-key'));
+  const result = await publish({ topic, author: request.get('x-user') ?? '', body, key }, acks);
   response.status(result.heldBy >= acks ? 201 : 202).json(result);
 });
 app.get(path, requireScope('messages:read'), async (request, response) => {
@@ -95,7 +114,7 @@ app.get(path, requireScope('messages:read'), async (request, response) => {
 });
 
 const typeDefs = `
-  type Query { messages(topic: String!, last: Int!): MessageConnection! }
+  type Query { messages(topic: String!, last: Int!, before: String): MessageConnection! }
   type Mutation { publish(input: PublishInput!): PublishPayload! }
   input PublishInput { topic: String! body: String! acks: Int }
   type PublishPayload { message: PublishedMessage! heldBy: Int! consistencyToken: String! }
@@ -117,12 +136,8 @@ const resolvers = {
   },
   Mutation: {
     publish: async (_root: unknown, { input }: PublishArguments, { req }: { readonly req: express.Request }) => {
-      const { id, heldBy } = await publish(
-        topicSchema.parse(input.topic),
-        req.get('x-user') ?? '',
-        input.body,
-        input.acks ?? 1,
-      );
+      const message = { topic: topicSchema.parse(input.topic), author: req.get('x-user') ?? '', body: input.body };
+      const { id, heldBy } = await publish(message, input.acks ?? 1);
       return { message: { id, createdAt: timeOf(id) }, heldBy, consistencyToken: id };
     },
   },

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { mkdirSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
-import { secret } from '../proxies/bearers.ts';
+import { benchKey } from '../proxies/bearers.ts';
 import { startNode } from '../proxies/contenders.ts';
 import type { Stack } from './stack.ts';
 
@@ -29,7 +29,7 @@ export async function startUsualStack(folder: string): Promise<Stack> {
   const gateway = await startNode(
     'express gateway',
     new URL('./usual-gateway.ts', import.meta.url),
-    [`http://127.0.0.1:${bff.port}`, secret.toString('base64url')],
+    [`http://127.0.0.1:${bff.port}`, benchKey.secret.toString('base64url')],
     join(folder, 'usual-gateway.log'),
     {},
   );
@@ -37,6 +37,8 @@ export async function startUsualStack(folder: string): Promise<Stack> {
   return {
     name: usualStack,
     port: gateway.port,
+    tokenKey: benchKey,
+    copyFolder: join(folder, 'redis-1'),
     processes: [
       ...[gateway, bff].map(({ name, child }) => ({ name, pid: child.pid ?? 0 })),
       ...servers.map(({ child }, i) => ({ name: `redis-${i + 1}`, pid: child.pid ?? 0 })),
