@@ -147,7 +147,7 @@ test('builds the console when its sources have changed, but not for changed test
   const run = await projectWith(folder.path, { npm: program(runtime, `test "$1" = --version || { ${vite}; }`) });
   const sources = join(folder.path, 'bff-web/console/src');
   await mkdir(sources, { recursive: true });
-  await mkdir(join(folder.path, 'shared/src'), { recursive: true });
+  for (const imported of ['shared/src', 'client/src']) await mkdir(join(folder.path, imported), { recursive: true });
   const builds = async (): Promise<number> => {
     const { code, output } = run('setup.js');
     assert.equal(code, 0, output);
