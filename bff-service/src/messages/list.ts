@@ -2,7 +2,7 @@ import type { MessageInitShape } from '@bufbuild/protobuf';
 import type { HandlerContext } from '@connectrpc/connect';
 import type { ClusterClient } from '@grapevine/shared/cluster-client/cluster-client.ts';
 import { decodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
-import { checkCursor } from '@grapevine/shared/contracts/cursor.ts';
+import { checkCursor, messageCursor } from '@grapevine/shared/contracts/cursor.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type { MessagesResponse } from '@grapevine/shared/contracts/node-api.ts';
 import { pageCursors } from '@grapevine/shared/contracts/page-cursors.ts';
@@ -68,9 +68,10 @@ export async function listMessages(
 /** Returns the first part of a page, if the whole does not fit into one response. */
 function beginningOf(page: MessagesResponse, context: HandlerContext): MessagesResponse {
   const count = countThatFits(page.items, context);
-  if (count === page.items.length) return page;
-  const { stop: _stop, end: _end, ...rest } = page;
-  return { ...rest, items: page.items.slice(0, count), hasNext: true };
+  const last = page.items[count - 1];
+  if (last === undefined || count === page.items.length) return page;
+  const { stop: _stop, ...rest } = page;
+  return { ...rest, items: page.items.slice(0, count), end: messageCursor(page, last, count - 1), hasNext: true };
 }
 
 /** Returns the last part of a page, if the whole does not fit into one response. */
