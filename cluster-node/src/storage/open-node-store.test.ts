@@ -16,7 +16,7 @@ after(() => rmSync(root, { recursive: true }));
 
 /** Commits segments of one origin endlessly and prints the size after each acknowledged commit. */
 const committer = `
-  const { openNodeStore } = await import(${importable('node-store.ts')});
+  const { openNodeStore } = await import(${importable('./open-node-store.ts')});
   const { OriginLog } = await import(${importable('../../../test/fixtures/origin-log.ts')});
   const { log } = await openNodeStore(process.argv[1]);
   const origin = new OriginLog(process.argv[2]);

@@ -1,13 +1,18 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import { json } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { membersResponseSchema } from '@grapevine/shared/contracts/node-api.ts';
+import { operations } from '@grapevine/shared/contracts/operations.ts';
+import { publishBatchResponseSchema, publishBatchSchema } from '@grapevine/shared/contracts/publish-batch.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { problemOf } from '@grapevine/shared/errors/problem.ts';
 import { type ListeningServer, listen } from '@grapevine/shared/http/listen.ts';
 import { requestIdHeader, sendProblem } from '@grapevine/shared/http/problem-handler.ts';
 import { Pool } from 'undici';
 
 /** Headers that belong to one connection and are not forwarded. */
 const hopByHop = new Set(['connection', 'keep-alive', 'transfer-encoding', 'host', 'content-length']);
+const refusal = new GrapevineError('NOT_YET', 'Another node has to respond to this request.');
 
 /**
  * A proxy in front of each node, whose address replaces the node's in member lists. It records by request id which node responded,
@@ -61,20 +66,29 @@ export class NodeTaps implements AsyncDisposable {
   }
 
   async #pass(node: string, pool: Pool, request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const id = request.headers[requestIdHeader];
-    if (typeof id === 'string' && (this.#barred.get(id) === node || (this.#assigned.get(id) ?? node) !== node)) {
-      request.resume();
-      sendProblem(request, response, new GrapevineError('NOT_YET', 'Another node has to respond to this request.'));
-      return;
-    }
     const { method = 'GET', url = '/' } = request;
-    // Like nodes of earlier releases, so that each publish is a request by itself and has its own node.
-    if (url === '/v1/publishes') {
-      request.resume();
-      sendProblem(request, response, new GrapevineError('NOT_FOUND', 'This API has no path /v1/publishes.'));
+    const headers = Object.fromEntries(Object.entries(request.headers).filter(([name]) => !hopByHop.has(name)));
+    if (url === operations.publishBatch.path) {
+      // Each publish of a batch has its own id, and may have to go to another node.
+      const { publishes } = publishBatchSchema.parse(await json(request));
+      const responses = publishes.map(async (publish) => {
+        if (this.#refuses(node, publish.requestId)) return { status: refusal.status, body: problemOf(refusal) };
+        const body = JSON.stringify({ publishes: [publish] });
+        const answer = await pool.request({ method: 'POST', path: url, headers, body });
+        const [first] = publishBatchResponseSchema.parse(await answer.body.json()).responses;
+        if (first !== undefined && first.status < 300) this.#answered.set(publish.requestId ?? '', node);
+        return first;
+      });
+      const body = JSON.stringify({ responses: await Promise.all(responses) });
+      response.writeHead(200, { 'content-type': 'application/json' }).end(body);
       return;
     }
-    const headers = Object.fromEntries(Object.entries(request.headers).filter(([name]) => !hopByHop.has(name)));
+    const id = request.headers[requestIdHeader];
+    if (this.#refuses(node, id)) {
+      request.resume();
+      sendProblem(request, response, refusal);
+      return;
+    }
     const answer = await pool.request({
       method: method === 'POST' ? 'POST' : 'GET',
       path: url,
@@ -90,6 +104,10 @@ export class NodeTaps implements AsyncDisposable {
     }
     response.flushHeaders();
     await pipeline(answer.body, response);
+  }
+
+  #refuses(node: string, id: unknown): boolean {
+    return typeof id === 'string' && (this.#barred.get(id) === node || (this.#assigned.get(id) ?? node) !== node);
   }
 
   #tapped(body: unknown): object {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import { stripTypeScriptTypes } from 'node:module';
-import { basename, join } from 'node:path';
+import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import type { Browser, Page } from 'playwright-core';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
@@ -52,8 +52,8 @@ async function openApp(name: string): Promise<Team> {
   assert.notEqual(token, '', stderr);
   // Nothing is shared with the pages of other contexts.
   const page = await (await browser.newContext()).newPage();
-  await page.route('**/client/*.ts', async (route) => {
-    const source = await readFile(join(root, 'client/src', basename(new URL(route.request().url()).pathname)), 'utf8');
+  await page.route('**/client/src/**/*.ts', async (route) => {
+    const source = await readFile(join(root, new URL(route.request().url()).pathname), 'utf8');
     await route.fulfill({ contentType: 'text/javascript', body: stripTypeScriptTypes(source) });
   });
   await page.goto(`${cluster.gateway}/console/`);
@@ -69,7 +69,7 @@ interface Draft {
 }
 
 async function publish({ token, topic, body }: Draft): Promise<string> {
-  const { connect } = await import('/client/connect.ts' as string);
+  const { connect } = await import('/client/src/connect.ts' as string);
   const { id } = await connect({ url: location.origin, token }).publish(topic, body);
   return id;
 }
@@ -136,7 +136,7 @@ interface Received {
 
 /** Follows the topic of the team and that of the others. Resolves once both subscriptions include what is published from then on. */
 async function follow({ token, topic, others }: Omit<Draft, 'body'> & { readonly others: string }): Promise<void> {
-  const { connect }: typeof import('@grapevine/client/connect.ts') = await import('/client/connect.ts' as string);
+  const { connect }: typeof import('@grapevine/client/connect.ts') = await import('/client/src/connect.ts' as string);
   const grapevine = connect({ url: location.origin, token });
   const received: Received = Object.assign(globalThis, { own: [], others: [] });
   const collect = async (name: keyof Received, followed: string): Promise<void> => {
