@@ -8,6 +8,7 @@ import { gateway } from './gateway.ts';
 import { gossip } from './gossip.ts';
 import { graphql } from './graphql.ts';
 import { type Benchmark, measure, meetsTargets, printed, type Report } from './harness.ts';
+import { jobs } from './jobs.ts';
 import { memory } from './memory.ts';
 import { type BenchOptions, help, readOptions } from './options.ts';
 import { patternsCost } from './patterns.ts';
@@ -30,6 +31,7 @@ const benchmarks: readonly Benchmark[] = [
   gateway,
   gossip,
   graphql,
+  jobs,
   memory,
   patternsCost,
   previousRelease,

@@ -1,28 +1,7 @@
+import { bullmq, type Connection } from '../bullmq.ts';
 import { body, type JobQueue } from '../queue.ts';
 import type { RedisServer } from '../redis-server.ts';
-import { rival } from '../rivals.ts';
 import type { JobFlow } from './job-flow.ts';
-
-interface Closable {
-  close(): Promise<void>;
-}
-interface Connection {
-  readonly connection: { readonly path: string; readonly maxRetriesPerRequest: null };
-}
-/** The parts of the library that this benchmark uses. */
-interface BullModule {
-  readonly Queue: new (
-    name: string,
-    options: Connection,
-  ) => Closable & {
-    addBulk(jobs: readonly { readonly name: string; readonly data: object; readonly opts: object }[]): Promise<unknown>;
-  };
-  readonly Worker: new (
-    name: string,
-    work: () => Promise<void>,
-    options: Connection & { readonly concurrency: number },
-  ) => Closable & { on(event: 'completed' | 'error', listener: (error: unknown) => void): void };
-}
 
 /** BullMQ has no batches for workers. Instead, each works on as many jobs at the same time. */
 export class BullQueue implements JobQueue {
@@ -39,7 +18,7 @@ export class BullQueue implements JobQueue {
 
   async process(flow: JobFlow): Promise<void> {
     const { batch, clients } = flow.load;
-    const { Queue, Worker } = rival('bullmq') as BullModule;
+    const { Queue, Worker } = bullmq();
     const name = `bench-${++this.#runs}`;
     const options: Connection = { connection: { path: this.#server.path, maxRetriesPerRequest: null } };
     const jobs = Array.from({ length: batch }, () => ({
