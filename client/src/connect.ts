@@ -12,7 +12,8 @@ import { errorFrom, type GrapevineError } from './client-error.ts';
 import { documents } from './documents.ts';
 import { draftOf, type Message, type MessageData, messageFrom, type PublishOptions } from './message.ts';
 import { Outbox, type OutboxOptions, type RefusedMessage } from './publishing/outbox.ts';
-import { type Copies, type Published, publishDraft, publishDrafts } from './publishing/publishing.ts';
+import { Publisher } from './publishing/publisher.ts';
+import { type Copies, type Published, publishDrafts } from './publishing/publishing.ts';
 import type { Job } from './queues/job.ts';
 import { type GroupReport, type GroupSettings, Queue, type WorkOptions } from './queues/queue.ts';
 import { OwnReads } from './reading/own-reads.ts';
@@ -25,7 +26,7 @@ import {
 } from './reading/subscriptions.ts';
 import { applyTo, TopicState } from './reading/topic-state.ts';
 import { Api, type ApiOptions, type CallOptions } from './transport/api.ts';
-import { unlessAborted } from './transport/retry.ts';
+import { retryForMs, unlessAborted } from './transport/retry.ts';
 import { type SocketSource, Streams } from './transport/streams.ts';
 
 // biome-ignore lint/performance/noBarrelFile: this file is the package's entry, and users need the class to tell errors apart.
@@ -70,7 +71,7 @@ export interface Publication extends PublishOptions {
 
 /** What became of it: it was stored with this id, or refused for good. */
 export type PublishResult =
-  | { readonly id: string; readonly error?: undefined }
+  | { readonly id: string; readonly idMayChange: boolean; readonly error?: undefined }
   | { readonly id?: undefined; readonly error: GrapevineError };
 
 export interface PageOptions {
@@ -98,9 +99,6 @@ export interface Page<Body = unknown> {
   readonly consistencyToken: string;
 }
 
-/** How long `publish` and reads retry, in milliseconds: a restarted server is back by then. */
-const retryForMs = 30_000;
-
 interface PageData {
   readonly messages: {
     readonly edges: readonly { readonly node: MessageData }[];
@@ -122,6 +120,7 @@ export function connect(options: ConnectOptions): Grapevine {
 export class Grapevine {
   readonly #api: Api;
   readonly #subscriptions: Subscriptions;
+  readonly #publisher: Publisher;
   readonly #reads: OwnReads;
   readonly #outboxes: Outbox[] = [];
   readonly #closing = new AbortController();
@@ -130,14 +129,16 @@ export class Grapevine {
     this.#api = new Api(options);
     this.#reads = new OwnReads(this.#api.coverage);
     this.#subscriptions = new Subscriptions(this.#api, new Streams(this.#api, options.WebSocket));
+    this.#publisher = new Publisher(this.#api, this.#subscriptions);
   }
 
-  /** Publishes text, or another value as JSON. Retries safely: the message is stored once. */
+  /**
+   * Publishes text, or another value as JSON. Retries safely: the message is stored once. Calls that are made at the same time share requests, and
+   * each has its own result.
+   */
   async publish(topic: string, body: unknown, options: PublishCallOptions = {}): Promise<Published> {
     const { acks, requireAcks, signal, ...rest } = options;
-    const draft = draftOf(topic, body, rest);
-    await unlessAborted(this.#subscriptions.started(), signal);
-    return publishDraft(this.#api, draft, { acks, requireAcks }, this.#call(signal));
+    return this.#publisher.publish(draftOf(topic, body, rest), { acks, requireAcks }, signal);
   }
 
   /**
@@ -151,8 +152,10 @@ export class Grapevine {
     const drafts = messages.map(({ topic, body, ...options }) => draftOf(topic, body, options));
     await unlessAborted(this.#subscriptions.started(), signal);
     const results = await publishDrafts(this.#api, drafts, copies, this.#call(signal));
-    return results.map(({ id, error }) =>
-      id === undefined ? { error: errorFrom(error, 'The message was refused.') } : { id },
+    return results.map((result) =>
+      result.id === undefined
+        ? { error: errorFrom(result.error, 'The message was refused.') }
+        : { id: result.id, idMayChange: result.idMayChange },
     );
   }
 

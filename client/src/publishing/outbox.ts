@@ -4,7 +4,7 @@ import type { Subscriptions } from '../reading/subscriptions.ts';
 import type { Api } from '../transport/api.ts';
 import { pause, pauseMs } from '../transport/retry.ts';
 import { browserStorage, type OutboxStorage } from './outbox-storage.ts';
-import { publishDrafts } from './publishing.ts';
+import { charactersPerRequest, itemsPerRequest, publishDrafts } from './publishing.ts';
 
 /** A message that the cluster refused for good, and why. */
 export interface RefusedMessage {
@@ -23,10 +23,6 @@ export interface OutboxOptions {
   readonly onRefused?: (message: RefusedMessage) => void | Promise<void>;
 }
 
-/** Messages in one request: the API's limit. */
-const itemsPerRequest = 100;
-/** Characters of bodies in one request: with escapes and other fields well below the API's limit of 2 MiB. */
-const charactersPerRequest = 256 * 1024;
 /** Digits of the number that keeps stored messages in order: enough for microseconds. */
 const placeDigits = 16;
 

@@ -4,6 +4,11 @@ import { errorFrom, type GrapevineError } from '../client-error.ts';
 import type { Draft } from '../message.ts';
 import type { Api, Call, CallOptions } from '../transport/api.ts';
 
+/** Messages in one request: the API's limit. */
+export const itemsPerRequest = 100;
+/** Characters of messages as JSON in one request. Each takes up to three bytes, and the API accepts 2 MiB by default. */
+export const charactersPerRequest = 256 * 1024;
+
 /** How many nodes a publish waits for. */
 export interface Copies {
   /** Nodes that must have the message on disk before the call returns; 1 when absent. */
@@ -16,52 +21,51 @@ export interface Published {
   readonly id: string;
   /** Nodes that have the message on disk. */
   readonly heldBy: number;
+  /** Whether another message with the same idempotency key can still replace this one. */
+  readonly idMayChange: boolean;
+}
+
+interface ItemError {
+  readonly code: string;
+  readonly detail: string;
+  readonly retryable: boolean;
 }
 
 /** The result for one message: it was stored, or has an error. */
-interface ItemResult extends Partial<Published> {
-  readonly error?: { readonly code: string; readonly detail: string; readonly retryable: boolean };
-}
+type ItemResult = (Published & { readonly error?: undefined }) | { readonly id?: undefined; readonly error: ItemError };
 
 interface OutboxResponse {
-  readonly results: readonly ItemResult[];
+  readonly results?: readonly ItemResult[];
   /** Absent if no message was stored. */
   readonly token?: string;
 }
 
 /** Publishes messages in order, all in one request. Returns the results in the same order. */
-export function publishDrafts(
+export async function publishDrafts(
   api: Api,
-  drafts: readonly Draft[],
+  items: readonly Draft[],
   copies: Copies,
   options: CallOptions,
 ): Promise<readonly ItemResult[]> {
-  return send(api, outboxCall(drafts, copies), options);
+  const errorIn = (response: unknown, mayRenew: boolean): GrapevineError | undefined => {
+    const forbidden = mayRenew ? resultsIn(api, response).find(({ error }) => error?.code === 'FORBIDDEN') : undefined;
+    return forbidden === undefined ? undefined : errorFrom(forbidden.error, 'The message was refused.');
+  };
+  const call: Call = { method: 'POST', path: outboxPath(copies), body: { items }, errorIn };
+  return resultsIn(api, await api.call(call, options));
 }
 
-/** Publishes one message. Its error is that of the call: it is retried or thrown. */
-export async function publishDraft(api: Api, draft: Draft, copies: Copies, options: CallOptions): Promise<Published> {
-  const [result] = await send(api, { ...outboxCall([draft], copies), errorIn: errorOfFirst }, options);
-  const { id, heldBy } = result as Published;
-  return { id, heldBy };
-}
-
-function errorOfFirst(response: unknown): GrapevineError | undefined {
-  const result = (response as Partial<OutboxResponse> | null)?.results?.[0];
-  return result?.id === undefined ? errorFrom(result?.error, 'The response has no result.') : undefined;
-}
-
-function outboxCall(items: readonly Draft[], { acks, requireAcks }: Copies): Call {
+export function outboxPath({ acks, requireAcks }: Copies): string {
   const query = [];
   if (acks !== undefined && acks !== null) query.push(`acks=${encodeURIComponent(acks)}`);
   // Servers of release 0.2.0 do not know `requireAcks`, so it is only sent if it is needed.
   if (requireAcks === true) query.push('requireAcks=true');
-  const path = query.length === 0 ? '/mobile/v1/outbox' : `/mobile/v1/outbox?${query.join('&')}`;
-  return { method: 'POST', path, body: { items } };
+  return query.length === 0 ? '/mobile/v1/outbox' : `/mobile/v1/outbox?${query.join('&')}`;
 }
 
-async function send(api: Api, call: Call, options: CallOptions): Promise<readonly ItemResult[]> {
-  const { results, token } = (await api.call(call, options)) as OutboxResponse;
+/** Returns the results of a response, and makes later reads of this client include its messages. */
+export function resultsIn(api: Api, response: unknown): readonly ItemResult[] {
+  const { results = [], token } = (response ?? {}) as OutboxResponse;
   if (token !== undefined) api.coverage.add(token);
   return results;
 }

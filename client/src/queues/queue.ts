@@ -1,7 +1,7 @@
 import type { Api } from '../transport/api.ts';
+import { whenAborted } from '../transport/when-aborted.ts';
 import type { Job } from './job.ts';
 import { maxConcurrency, Worker } from './worker.ts';
-import { whenAborted } from './worker-signals.ts';
 
 export interface WorkOptions {
   /** Jobs at the same time: 1 when absent, at most 100. */

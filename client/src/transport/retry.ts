@@ -1,5 +1,8 @@
 import { GrapevineError } from '../client-error.ts';
 
+/** How long `publish` and reads retry, in milliseconds: a restarted server is back by then. */
+export const retryForMs = 30_000;
+
 /** Pauses double from the first to the longest, in milliseconds, with jitter so that clients do not return all at once. */
 const firstPauseMs = 250;
 const longestPauseMs = 10_000;

@@ -37,7 +37,7 @@ export class MemoryCluster {
       if (error !== undefined) return { error: new GrapevineError('INVALID_ARGUMENT', error.message) };
       const id = message.idempotencyKey ?? `${this.stored.size}`;
       if (!this.stored.has(id)) this.stored.set(id, message);
-      return { id };
+      return { id, idMayChange: false };
     });
   }
 

@@ -1,7 +1,7 @@
 const callbacks = new WeakMap<AbortSignal, Set<() => void>>();
 
 /**
- * Calls `callback` when `signal` is aborted, or at once if it is. Returns a function that cancels this. Any number of workers can share a signal:
+ * Calls `callback` when `signal` is aborted, or at once if it is. Returns a function that cancels this. Any number of calls can share a signal:
  * it gets one listener, because Node warns of more than ten. `AbortSignal.any` is missing in Node 20.0 and React Native.
  */
 export function whenAborted(signal: AbortSignal, callback: () => void): () => void {

@@ -1,0 +1,140 @@
+import { errorFrom, GrapevineError } from '../client-error.ts';
+import type { Draft } from '../message.ts';
+import type { Api } from '../transport/api.ts';
+import { TransportError } from '../transport/json-request.ts';
+import { reasonOf, retryForMs } from '../transport/retry.ts';
+import { whenAborted } from '../transport/when-aborted.ts';
+import { charactersPerRequest, itemsPerRequest, type Published, resultsIn } from './publishing.ts';
+
+/** One call of `publish`. */
+interface Publish {
+  readonly draft: Draft;
+  /** Of the draft as JSON. */
+  readonly length: number;
+  readonly resolve: (published: Published) => void;
+  readonly reject: (reason: unknown) => void;
+}
+
+/** Calls of `publish` that travel together. Their messages are sent in the order of the calls, and each call ends with its own result. */
+export class Batch {
+  readonly #api: Api;
+  readonly #path: string;
+  /** Calls that have not ended, oldest first. */
+  readonly #open = new Set<Publish>();
+  /** The request in progress. */
+  #current: { readonly publishes: readonly Publish[]; readonly stop: AbortController } | undefined;
+
+  constructor(api: Api, path: string) {
+    this.#api = api;
+    this.#path = path;
+  }
+
+  async add(draft: Draft, signal: AbortSignal | undefined): Promise<Published> {
+    // An option that JSON cannot represent fails here, and so affects no other call.
+    const { length } = JSON.stringify(draft);
+    let cancel: (() => void) | undefined;
+    try {
+      return await new Promise((resolve, reject) => {
+        const publish = { draft, length, resolve, reject };
+        this.#open.add(publish);
+        if (signal !== undefined) cancel = whenAborted(signal, () => this.#abort(publish, reasonOf(signal)));
+      });
+    } finally {
+      cancel?.();
+    }
+  }
+
+  /** Sends one request after another, until all calls have ended. Never rejects. */
+  async send(): Promise<void> {
+    try {
+      while (this.#open.size > 0) await this.#request(this.#next());
+    } catch (error) {
+      // It is not about a message, so further requests would fail in the same way.
+      for (const publish of this.#open) this.#fail(publish, error);
+    }
+  }
+
+  /** The oldest calls: as many as one request takes, and at least one. */
+  #next(): Publish[] {
+    const next: Publish[] = [];
+    let characters = 0;
+    for (const publish of this.#open) {
+      characters += publish.length;
+      if (next.length === itemsPerRequest || (next.length > 0 && characters > charactersPerRequest)) break;
+      next.push(publish);
+    }
+    return next;
+  }
+
+  /** Ends these calls, or throws an error that is not about their messages. Each attempt leaves out the calls that have ended. */
+  async #request(publishes: readonly Publish[]): Promise<void> {
+    let sent = this.#stillOpen(publishes);
+    if (sent.length === 0) return;
+    const stop = new AbortController();
+    this.#current = { publishes, stop };
+    let messageError: GrapevineError | undefined;
+    const body = (): object => {
+      sent = this.#stillOpen(sent);
+      return { items: sent.map(({ draft }) => draft) };
+    };
+    const errorIn = (response: unknown, mayRenew: boolean): GrapevineError | undefined => {
+      messageError = this.#finish(sent, response, mayRenew);
+      return messageError;
+    };
+    try {
+      await this.#api.call({ method: 'POST', path: this.#path, body, errorIn }, { signal: stop.signal, retryForMs });
+    } catch (error) {
+      if (stop.signal.aborted) return;
+      if (isTooLarge(error) && sent.length > 1) return this.#requestHalves(sent);
+      if (!isTooLarge(error) && error !== messageError) throw error;
+      for (const publish of sent) this.#fail(publish, error);
+    }
+  }
+
+  /** For an operator, or a proxy on the way, with a lower limit for requests than the default. */
+  async #requestHalves(publishes: readonly Publish[]): Promise<void> {
+    const half = Math.ceil(publishes.length / 2);
+    await this.#request(publishes.slice(0, half));
+    await this.#request(publishes.slice(half));
+  }
+
+  /** Ends the calls whose messages were stored or refused. If others need a retry or a new token, returns the error of one of them. */
+  #finish(sent: readonly Publish[], response: unknown, mayRenew: boolean): GrapevineError | undefined {
+    const results = resultsIn(this.#api, response);
+    let unfinished: GrapevineError | undefined;
+    for (const [i, publish] of sent.entries()) {
+      if (!this.#open.has(publish)) continue;
+      const result = results[i];
+      if (result?.id !== undefined) {
+        this.#open.delete(publish);
+        publish.resolve({ id: result.id, heldBy: result.heldBy, idMayChange: result.idMayChange });
+        continue;
+      }
+      const error = errorFrom(result?.error, 'The response has no result.');
+      if (error.code === 'FORBIDDEN' && mayRenew) unfinished = error;
+      else if (error.retryable) unfinished ??= error;
+      else this.#fail(publish, error);
+    }
+    return unfinished;
+  }
+
+  /** The request continues as long as another call waits for it. */
+  #abort(publish: Publish, reason: unknown): void {
+    this.#fail(publish, reason);
+    if (this.#current?.publishes.every((one) => !this.#open.has(one)) === true) this.#current.stop.abort();
+  }
+
+  #fail(publish: Publish, error: unknown): void {
+    this.#open.delete(publish);
+    publish.reject(error);
+  }
+
+  #stillOpen(publishes: readonly Publish[]): Publish[] {
+    return publishes.filter((publish) => this.#open.has(publish));
+  }
+}
+
+function isTooLarge(error: unknown): boolean {
+  if (error instanceof TransportError) return error.status === 413;
+  return error instanceof GrapevineError && error.code === 'PAYLOAD_TOO_LARGE';
+}

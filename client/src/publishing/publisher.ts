@@ -1,0 +1,62 @@
+import type { Draft } from '../message.ts';
+import type { Subscriptions } from '../reading/subscriptions.ts';
+import type { Api } from '../transport/api.ts';
+import { endOfTurn } from '../transport/end-of-turn.ts';
+import { Batch } from './batch.ts';
+import { type Copies, outboxPath, type Published } from './publishing.ts';
+
+/**
+ * Longest time for which calls wait for an earlier batch, in milliseconds. It usually ends before, but one that waits for distant nodes or is
+ * being retried must not delay the next.
+ */
+const maxWaitMs = 5;
+
+/**
+ * Collects calls of `publish` in batches, because a request costs far more than a message. A batch has the calls of one turn of the event loop, and
+ * those that are made while it waits for an earlier batch.
+ */
+export class Publisher {
+  readonly #api: Api;
+  readonly #subscriptions: Subscriptions;
+  /** Batches that still take calls, by the path of their requests, which says how many copies they wait for. */
+  readonly #open = new Map<string, Batch>();
+  /** The batch that was sent last, by path, until it has ended. */
+  readonly #sending = new Map<string, Promise<void>>();
+
+  constructor(api: Api, subscriptions: Subscriptions) {
+    this.#api = api;
+    this.#subscriptions = subscriptions;
+  }
+
+  publish(draft: Draft, copies: Copies, signal: AbortSignal | undefined): Promise<Published> {
+    const path = outboxPath(copies);
+    let batch = this.#open.get(path);
+    if (batch === undefined) {
+      batch = new Batch(this.#api, path);
+      this.#open.set(path, batch);
+      void this.#sendSoon(path, batch);
+    }
+    return batch.add(draft, signal);
+  }
+
+  async #sendSoon(path: string, batch: Batch): Promise<void> {
+    const earlier = this.#sending.get(path);
+    if (earlier !== undefined) await atMost(maxWaitMs, earlier);
+    await endOfTurn();
+    this.#open.delete(path);
+    const sending = this.#subscriptions.started().then(() => batch.send());
+    this.#sending.set(path, sending);
+    await sending;
+    if (this.#sending.get(path) === sending) this.#sending.delete(path);
+  }
+}
+
+function atMost(ms: number, waiting: Promise<void>): Promise<void> {
+  return new Promise((resolve) => {
+    const timer = setTimeout(resolve, ms);
+    void waiting.then(() => {
+      clearTimeout(timer);
+      resolve();
+    });
+  });
+}
