@@ -374,6 +374,19 @@ test('a message that one node has erased is found at another, until all nodes ha
   assert.equal((await under.client.proof(ada, id))?.entry, null);
 });
 
+test('a read with the token of an erasure does not get the message from a node that lacks the erasure', async () => {
+  await using under = await startClient();
+  const { results } = await under.client.publish(ada, { messages: [draft], acks: 3 });
+  const id = String(results[0]?.id);
+  const [{ replica }] = under.cluster.nodes;
+  for (const node of under.cluster.nodes) node.connected = false;
+  // The erasure is an entry of the log.
+  replica.publish('ada', { ...draft, contentType: 'text/plain', headers: {} });
+  replica.erased.add(id);
+  await assert.rejects(under.client.message(ada, id, replica.token()), withCode('ERASED'));
+  for (let i = 0; i < 10; i++) assert.equal((await under.client.proof(ada, id, replica.token()))?.entry, null);
+});
+
 test('an erased message is reported as erased while other nodes do not respond', async () => {
   await using under = await startClient();
   const { results } = await under.client.publish(ada, { messages: [draft] });

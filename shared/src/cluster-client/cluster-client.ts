@@ -198,9 +198,9 @@ export class ClusterClient implements Stoppable {
   ): Promise<readonly (Message | Error | undefined)[]> {
     const found = new Map<string, Message>();
     const erased = new Set<string>();
-    const search = this.#searchNodes(consistency, async (token, avoid, waitMs) => {
+    const search = this.#searchNodes(consistency, async (avoid, waitMs) => {
       const missing = ids.filter((id) => !found.has(id));
-      const request = { ids: missing, consistency: token, waitMs };
+      const request = { ids: missing, consistency, waitMs };
       const { node, body } = await this.#calls.call(caller, 'readMessages', request, { avoid });
       const response = foundIn(body);
       for (const message of response.items) if (message !== null) found.set(message.id, message);
@@ -232,13 +232,8 @@ export class ClusterClient implements Stoppable {
    */
   async proof(caller: Caller, id: string, consistency?: string): Promise<MessageProof | undefined> {
     let proof: MessageProof | undefined;
-    await this.#searchNodes(consistency, async (token, avoid, waitMs) => {
-      const { node, body } = await this.#calls.call(
-        caller,
-        'proveMessage',
-        { id, consistency: token, waitMs },
-        { avoid },
-      );
+    await this.#searchNodes(consistency, async (avoid, waitMs) => {
+      const { node, body } = await this.#calls.call(caller, 'proveMessage', { id, consistency, waitMs }, { avoid });
       proof = body instanceof GrapevineError ? undefined : body;
       return { node, complete: proof !== undefined };
     });
@@ -246,33 +241,26 @@ export class ClusterClient implements Stoppable {
   }
 
   /**
-   * Calls `ask` for several nodes until one returns all of the data, which must be the same on every node that has it. Finally asks a node that has
-   * everything that `consistency` covers, because only such a node can report data as missing. If other nodes cannot be reached, this last
-   * request does not wait for their data.
+   * Calls `ask` for several nodes until one returns all of the data, which must be the same on every node that has it. Only nodes that have
+   * everything that `consistency` covers count: others may lack a message, or its erasure. It waits for such a node only if there is none yet.
    */
   async #searchNodes(
     consistency: string | undefined,
-    ask: (
-      token: string | undefined,
-      avoid: ReadonlySet<string>,
-      waitMs?: number,
-    ) => Promise<{ node: string; complete: boolean }>,
+    ask: (avoid: ReadonlySet<string>, waitMs?: number) => Promise<{ node: string; complete: boolean }>,
   ): Promise<void> {
     const asked = new Set<string>();
-    for (let further = 0; further <= furtherNodesForMissing; further++) {
-      if (further > 0 && !this.#calls.hasOthers(asked)) break;
-      try {
-        const { node, complete } = await ask(undefined, asked);
-        if (complete) return;
-        asked.add(node);
-      } catch (error) {
-        const isUnavailable = error instanceof GrapevineError && error.code === 'UNAVAILABLE';
-        if (!isUnavailable || consistency === undefined || asked.size === 0) throw error;
-        await ask(consistency, new Set(), 0);
-        return;
+    try {
+      for (let further = 0; further <= furtherNodesForMissing; further++) {
+        const { node, complete } = await ask(asked, 0);
+        if (complete || !this.#calls.hasOthers(asked.add(node))) return;
       }
+    } catch (error) {
+      const code = error instanceof GrapevineError ? error.code : undefined;
+      if (consistency === undefined || (code !== 'NOT_YET' && code !== 'UNAVAILABLE')) throw error;
+      if (asked.size > 0) return;
+      if (code === 'UNAVAILABLE') throw error;
+      await ask(asked);
     }
-    if (consistency !== undefined) await ask(consistency, new Set());
   }
 
   /**
