@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { draftOf } from './message.ts';
+import { draftOf, messageFrom, readDraft } from './message.ts';
 
 test('values that JSON can represent are published as JSON', () => {
   const values = [
@@ -24,10 +24,9 @@ test('values whose content JSON would lose are refused by name', () => {
   const values = {
     Promise: Promise.resolve(4),
     Map: new Map([[1, 2]]),
-    Blob: new Blob(['x']),
     FormData: new FormData(),
     ArrayBuffer: new ArrayBuffer(1),
-    Uint8Array: new Uint8Array(1),
+    Uint16Array: new Uint16Array(1),
     Error: new Error('x'),
     Undefined: undefined,
   };
@@ -79,4 +78,40 @@ test('null counts as an absent option', () => {
     contentType: 'application/json',
     idempotencyKey: 'once',
   });
+});
+
+const encoded = { 'content-transfer-encoding': 'base64' };
+const read = (draft) => messageFrom({ headers: null, key: null, createdAt: '2026-01-01T00:00:00Z', ...draft });
+
+test('bytes of any length are sent in base64 and read back', () => {
+  for (const length of [0, 1, 2, 8_192, 200_000]) {
+    const bytes = Uint8Array.from({ length: length + 1 }, (_, i) => i * 7).subarray(1);
+    const draft = draftOf('files', bytes, { headers: { name: 'a' }, priority: 'low' });
+    assert.deepEqual(
+      [draft.body, draft.contentType, draft.headers],
+      [bytes.toBase64(), 'application/octet-stream', { name: 'a', 'grapevine-priority': 'low', ...encoded }],
+    );
+    assert.deepEqual([read(draft).bytes, read(draft).body], [bytes, draft.body]);
+  }
+});
+
+test('a Blob has its own content type, and a Buffer is bytes if it is given one', async () => {
+  const png = { contentType: 'image/png' };
+  const cases = [
+    [new Blob(['hi']), {}, 'application/octet-stream'],
+    [new File(['hi'], 'a.gif', { type: 'image/gif' }), {}, 'image/gif'],
+    [new Blob(['hi'], { type: 'image/gif' }), png, 'image/png'],
+    [Buffer.from('hi'), png, 'image/png'],
+  ];
+  for (const [body, options, contentType] of cases) {
+    const draft = await readDraft('files', body, options);
+    assert.deepEqual([draft.body, draft.contentType, draft.headers], ['aGk=', contentType, encoded]);
+  }
+});
+
+test('text has no bytes, even if it claims to be base64', () => {
+  for (const draft of [{ body: 'aGk=' }, { body: 'not base64!', headers: encoded }]) {
+    const message = read({ contentType: 'text/plain', ...draft });
+    assert.deepEqual([message.body, 'bytes' in message], [draft.body, false]);
+  }
 });

@@ -1,3 +1,5 @@
+import { bytesOf, encodingHeader, toBase64 } from './binary-body.ts';
+
 /** A message as readers get it. */
 export interface Message<Body = unknown> {
   /** SHA-256 of the message: the same at every node. */
@@ -7,6 +9,8 @@ export interface Message<Body = unknown> {
   readonly author: string;
   /** The published value: parsed if its content type is JSON, text otherwise. */
   readonly body: Body;
+  /** Only if bytes were published. `body` then has them in base64. */
+  readonly bytes?: Uint8Array<ArrayBuffer>;
   readonly contentType: string;
   readonly headers: Readonly<Record<string, string>>;
   /** What the message is about, if its author said so. */
@@ -23,7 +27,7 @@ export interface PublishOptions {
    */
   readonly key?: string;
   readonly headers?: Readonly<Record<string, string>>;
-  /** `application/json`, or `text/plain; charset=utf-8` for text, when absent. */
+  /** When absent: `text/plain; charset=utf-8` for text, the type of a `Blob`, `application/octet-stream` for other bytes, or `application/json`. */
   readonly contentType?: string;
   /** Makes retries safe. A random one when absent; set it to one that you have stored to retry after a restart. */
   readonly idempotencyKey?: string;
@@ -42,12 +46,14 @@ export interface PublishOptions {
 /** A message in the form in which it is sent, and stored in an outbox. */
 export interface Draft extends Omit<PublishOptions, 'deliverAt' | 'delayMs' | 'cron' | 'timezone' | 'priority'> {
   readonly topic: string;
-  /** Text; other values are sent as JSON. */
+  /** Text; bytes are sent in base64, and other values as JSON. */
   readonly body: string;
   readonly idempotencyKey: string;
 }
 
 const json = 'application/json';
+const jsonTypes = /^application\/([\w.-]+\+)?json\b/i;
+const octetStream = 'application/octet-stream';
 const optionNames = Object.keys({
   key: true,
   headers: true,
@@ -60,6 +66,18 @@ const optionNames = Object.keys({
   priority: true,
 } satisfies Record<keyof PublishOptions, true>);
 
+/** Like `draftOf`, also for a `Blob`, which takes a moment to read. */
+export async function readDraft(topic: string, body: unknown, options: PublishOptions): Promise<Draft> {
+  if (!isBlob(body)) return draftOf(topic, body, options);
+  const contentType = options.contentType ?? (body.type || octetStream);
+  return draftOf(topic, new Uint8Array(await body.arrayBuffer()), { ...options, contentType });
+}
+
+export function isBlob(body: unknown): body is Blob {
+  return ['Blob', 'File'].includes(kindOf(body));
+}
+
+/** Throws `TypeError` for options and bodies that cannot be sent. */
 export function draftOf(topic: string, body: unknown, given: PublishOptions): Draft {
   // Programs without types also pass null for an absent option.
   const options: PublishOptions = Object.fromEntries(
@@ -78,7 +96,14 @@ export function draftOf(topic: string, body: unknown, given: PublishOptions): Dr
   const headers = Object.keys(delivery).length === 0 ? {} : { headers: { ...options.headers, ...delivery } };
   const draft = { ...rest, ...headers, topic, idempotencyKey: options.idempotencyKey ?? randomKey() };
   if (typeof body === 'string') return { ...draft, body };
-  return { contentType: json, ...draft, body: jsonOf(body) };
+  if (!isBytes(body, options)) return { contentType: json, ...draft, body: jsonOf(body) };
+  const encoding = { headers: { ...draft.headers, [encodingHeader]: 'base64' } };
+  return { contentType: octetStream, ...draft, ...encoding, body: toBase64(body) };
+}
+
+/** A `Buffer` says how JSON represents it, and programs rely on that. So it counts as bytes only with another content type. */
+function isBytes(body: unknown, { contentType = json }: PublishOptions): body is Uint8Array {
+  return kindOf(body) === 'Uint8Array' && !('toJSON' in (body as Uint8Array) && jsonTypes.test(contentType));
 }
 
 /** The server would reject a misspelt option too, but with a long error, and for an outbox only much later. */
@@ -124,7 +149,7 @@ function kindOf(value: unknown): string {
 }
 
 /** A message as the APIs return it. */
-export interface MessageData extends Omit<Message<string>, 'headers' | 'key' | 'endsKey' | 'createdAt'> {
+export interface MessageData extends Omit<Message<string>, 'bytes' | 'headers' | 'key' | 'endsKey' | 'createdAt'> {
   readonly headers: Message['headers'] | null;
   /** Without a key, GraphQL sends null, and the API for services empty text. */
   readonly key: string | null;
@@ -147,22 +172,24 @@ export const messageFields = Object.keys({
 export function messageFrom<Body>(data: MessageData): Message<Body> {
   // Copying `data` as a whole would take several times as long.
   const { id, topic, author, body, contentType, headers, key, createdAt } = data;
-  return {
+  const bytes = bytesOf(body, headers ?? {});
+  const message = {
     id,
     topic,
     author,
-    body: parsedBody(body, contentType) as Body,
+    body: (bytes === undefined ? parsedBody(body, contentType) : body) as Body,
     contentType,
     headers: headers ?? {},
     key: key || undefined,
     endsKey: Boolean(key) && body === '',
     createdAt: new Date(createdAt),
   };
+  return bytes === undefined ? message : { ...message, bytes };
 }
 
 /** Text that claims to be JSON and is not stays text: its reader can still see what was published. */
 function parsedBody(body: string, contentType: string): unknown {
-  if (!/^application\/([\w.-]+\+)?json\b/i.test(contentType)) return body;
+  if (!jsonTypes.test(contentType)) return body;
   try {
     return JSON.parse(body);
   } catch {

@@ -1,3 +1,4 @@
+import { encodingHeader } from '@grapevine/client/binary-body.ts';
 import type { Job } from '@grapevine/client/connect.ts';
 import type { Draft, EveryField } from '@grapevine/shared/contracts/message.ts';
 import {
@@ -7,7 +8,6 @@ import {
   runHeader,
   timeHeaders,
 } from '@grapevine/shared/contracts/queue-headers.ts';
-import { encodingHeader } from './message-body.ts';
 import { pathHeader } from './path.ts';
 
 /** The headers in which a copy describes its original. */

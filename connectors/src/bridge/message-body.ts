@@ -1,8 +1,7 @@
 import { isUtf8 } from 'node:buffer';
+import { encodingHeader } from '@grapevine/client/binary-body.ts';
 import type { Job } from '@grapevine/client/connect.ts';
 
-/** Bodies are text. Others are stored in base64, with this header (RFC 2045 section 6). */
-export const encodingHeader = 'content-transfer-encoding';
 const base64 = 'base64';
 
 /** Returns the body for another system. */

@@ -1,0 +1,24 @@
+/** Bodies are text. Bytes are stored in base64, with a header that says so (RFC 2045 section 6). The bridge turns them into bytes again. */
+export const encodingHeader = 'content-transfer-encoding';
+
+/** Bytes in one call of `String.fromCharCode`: engines limit the number of arguments. */
+const bytesPerCall = 8_192;
+
+export function toBase64(bytes: Uint8Array): string {
+  let characters = '';
+  for (let at = 0; at < bytes.length; at += bytesPerCall) {
+    characters += String.fromCharCode(...bytes.subarray(at, at + bytesPerCall));
+  }
+  return btoa(characters);
+}
+
+/** Returns the bytes of a binary body. Undefined for text, also for text that claims to be base64 and is not. */
+export function bytesOf(body: string, headers: Readonly<Record<string, string>>): Uint8Array<ArrayBuffer> | undefined {
+  if (headers[encodingHeader]?.toLowerCase() !== 'base64') return undefined;
+  try {
+    const characters = atob(body);
+    return new Uint8Array(characters.length).map((_, i) => characters.charCodeAt(i));
+  } catch {
+    return undefined;
+  }
+}
