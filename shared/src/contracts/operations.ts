@@ -20,6 +20,7 @@ import { publishBatchResponseSchema, publishBatchSchema } from './publish-batch.
 import {
   consistentQuery,
   flagParameter,
+  jsonParameter,
   limitParameter,
   listParameter,
   sizeParameter,
@@ -124,7 +125,9 @@ const messageOperations = {
     query: consistentQuery.extend({
       limit: limitParameter,
       since: textParameter.optional(),
+      /** A selection; see `syncQueryOf`. */
       topics: listParameter.optional(),
+      filter: jsonParameter.optional(),
       erasures: flagParameter,
       newestPerKey: flagParameter,
     }),

@@ -13,6 +13,16 @@ export const textParameter = z.string(expected('one value'));
 /** Texts with commas between them. */
 export const listParameter = textParameter.transform((text) => text.split(','));
 
+/** JSON, which the handler has to check further. */
+export const jsonParameter = textParameter.transform((input, context): unknown => {
+  try {
+    return JSON.parse(input);
+  } catch {
+    context.addIssue({ code: 'custom', message: expected('JSON').error({ input }) });
+    return z.NEVER;
+  }
+});
+
 /** `true` or `false`, the default. */
 export const flagParameter = z
   .enum(['true', 'false'], expected('true or false'))

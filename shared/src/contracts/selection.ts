@@ -52,3 +52,8 @@ export function selects(selection: Selection, message: Filterable & { readonly t
 export function namedTopics({ topics }: Selection): readonly string[] | undefined {
   return topics.some(isPrefixPattern) ? undefined : topics;
 }
+
+/** Returns a selection as parameters of a node's `sync`. Nodes of release 0.2.0 accept only those for named topics or `*`, without a filter. */
+export function syncQueryOf({ topics, filter }: Selection): { topics: string[]; filter: string | undefined } {
+  return { topics: topics.includes('*') ? [] : [...topics], filter: filter && JSON.stringify(filter) };
+}

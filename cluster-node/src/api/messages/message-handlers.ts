@@ -1,9 +1,10 @@
 import { encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
-import { requireTopicName } from '@grapevine/shared/contracts/topic-name.ts';
+import { namedTopics, parseSelection, selects, selectsTopic } from '@grapevine/shared/contracts/selection.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { type TopicAccess, topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { NodeFacade } from '../../node-facade.ts';
+import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import { messageJson } from '../../storage/views/message-json.ts';
 import type { ReadableViews } from '../../storage/views/readable-views.ts';
 import type { StoredEntry } from '../../storage/views/stored-entry.ts';
@@ -12,9 +13,6 @@ import { isUnchanged } from '../conditional.ts';
 import { awaitPlace, resumeVector } from '../consistency.ts';
 import { type Handlers, responded } from '../dispatcher.ts';
 import { messageProof, type ProvablePlace } from './message-proof.ts';
-
-/** Maximum number of topics in one `sync`. Every entry is compared with each of them. */
-const maxTopics = 100;
 
 export function messageHandlers(
   service: NodeFacade,
@@ -45,18 +43,21 @@ export function messageHandlers(
     },
     async sync({ limit, erasures, newestPerKey, ...query }, { identity }) {
       const since = (await resumeVector(service, query.since)) ?? new Map();
-      const topics = topicsIn(query.topics);
+      const selection = parseSelection(query.topics ?? ['*'], query.filter);
+      // Named topics are found by their index. Patterns need a look at every entry.
+      const topics = new Set(namedTopics(selection));
+      const isWanted = (entry: LocalEntry): boolean => selects(selection, entry);
       const views = viewsFor(identity, service);
       if (newestPerKey) await awaitPlace(service, since);
       const { items, vector, more } = newestPerKey
-        ? views.stateSince(since, topics, limit)
-        : views.since(since, topics, limit);
+        ? views.stateSince(since, topics, limit, undefined, isWanted)
+        : views.since(since, topics, limit, undefined, isWanted);
       const complete = await service.bodies.complete(items);
       return {
         items: complete.map(messageJson),
         token: encodeToken(vector),
         more,
-        ...(erasures ? { erased: views.erasures(since, vector, topics) } : {}),
+        ...(erasures && { erased: views.erasures(since, vector, topics).filter(({ topic }) => selectsTopic(selection, topic)) }),
       };
     },
     async erase({ ids, acks, timeoutMs }, { identity, response }) {
@@ -88,12 +89,6 @@ function requirePlace(views: ReadableViews, node: string, id: string): Pick<Prov
   const place = views.locate(id);
   if (place === undefined) throw new GrapevineError('NOT_FOUND', `Node ${node} has no message ${id}.`);
   return place;
-}
-
-function topicsIn(names: readonly string[] = []): ReadonlySet<string> {
-  const topics = new Set(names.map(requireTopicName));
-  if (topics.size <= maxTopics) return topics;
-  throw new GrapevineError('INVALID_ARGUMENT', `topics: found ${topics.size}, expected at most ${maxTopics}.`);
 }
 
 /** If retention has erased a message, its topic is unknown, so only callers with access to all topics can erase it. */

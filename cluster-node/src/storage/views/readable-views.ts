@@ -64,12 +64,12 @@ class LimitedViews implements ReadableViews {
     return topic !== undefined && this.#access.allows(topic) ? this.#views.locate(id) : undefined;
   }
 
-  since(since: Vector, topics: ReadonlySet<string>, limit: number): ReturnType<Views['since']> {
-    return this.#views.since(since, topics, limit, this.#access);
+  since(...[since, topics, limit, , isWanted]: Parameters<Views['since']>): ReturnType<Views['since']> {
+    return this.#views.since(since, topics, limit, this.#access, isWanted);
   }
 
-  stateSince(since: Vector, topics: ReadonlySet<string>, limit: number): ReturnType<Views['stateSince']> {
-    return this.#views.stateSince(since, topics, limit, this.#access);
+  stateSince(...[since, topics, limit, , isWanted]: Parameters<Views['since']>): ReturnType<Views['since']> {
+    return this.#views.stateSince(since, topics, limit, this.#access, isWanted);
   }
 
   erasures(since: Vector, until: Vector, topics: ReadonlySet<string>): ReturnType<Views['erasures']> {

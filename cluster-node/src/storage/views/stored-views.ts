@@ -170,22 +170,20 @@ export class StoredViews implements Views {
     return this.readable(owner.entry.origin, owner.segment.firstSeq, owner.entry.seq);
   }
 
-  since(since: Vector, topics: ReadonlySet<string>, limit: number, access = everyTopic): ReturnType<Views['since']> {
-    return this.#after(since, limit, topics.size, (segment) => this.#visibleIn(segment, topics, access));
+  since(...[since, topics, limit, access = everyTopic, isWanted]: Parameters<Views['since']>): ReturnType<Views['since']> {
+    return this.#after(since, limit, topics.size, (segment) => {
+      const visible = this.#visibleIn(segment, topics, access);
+      if (isWanted === undefined) return visible;
+      return visible.filter((seq) => {
+        const entry = this.#segments.entry(segment.origin, segment.firstSeq, seq)?.entry;
+        return entry !== undefined && isWanted(entry);
+      });
+    });
   }
 
-  stateSince(
-    since: Vector,
-    topics: ReadonlySet<string>,
-    limit: number,
-    access = everyTopic,
-  ): ReturnType<Views['stateSince']> {
-    return this.#after(since, limit, topics.size, (segment) =>
-      this.#visibleIn(segment, topics, access).filter((seq) => {
-        const entry = this.#segments.entry(segment.origin, segment.firstSeq, seq)?.entry;
-        return entry !== undefined && isNewestOfKey(this.#reader, entry);
-      }),
-    );
+  stateSince(...[since, topics, limit, access, isWanted]: Parameters<Views['since']>): ReturnType<Views['since']> {
+    const isWantedState = (entry: LocalEntry): boolean => (isWanted?.(entry) ?? true) && isNewestOfKey(this.#reader, entry);
+    return this.since(since, topics, limit, access, isWantedState);
   }
 
   /** The entries after `since` that `wantedIn` selects by their sequence numbers. Selecting from a segment costs `cost` entries or more. */

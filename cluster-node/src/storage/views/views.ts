@@ -72,13 +72,14 @@ export interface Views {
   /**
    * Entries that the vector `since` does not cover, in order for each origin. An empty set of `topics` means all that `access` allows. `vector`
    * covers everything up to the returned items, including skipped entries of other topics. `more` tells whether the caller
-   * should immediately call again.
+   * should immediately call again. Entries for which `isWanted` returns false are skipped too.
    */
   since(
     since: Vector,
     topics: ReadonlySet<string>,
     limit: number,
     access?: TopicAccess,
+    isWanted?: (entry: LocalEntry) => boolean,
   ): { items: StoredEntry[]; vector: Vector; more: boolean };
   /**
    * Like `since`, but only messages that are the newest of their key now, including those that end it. A reader that applies them in this
@@ -89,6 +90,7 @@ export interface Views {
     topics: ReadonlySet<string>,
     limit: number,
     access?: TopicAccess,
+    isWanted?: (entry: LocalEntry) => boolean,
   ): { items: StoredEntry[]; vector: Vector; more: boolean };
   /** Number of messages of all origins. */
   count(): number;
