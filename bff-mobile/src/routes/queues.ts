@@ -42,6 +42,9 @@ const momentSchema = z.iso.datetime({ offset: true });
 /** Settings of a group. Those that are left out stay as they are. */
 const groupChangesSchema = z.strictObject({
   topics: groupSettingsSchema.shape.topics.describe('Default: the topic with the name of the group.'),
+  filter: groupSettingsSchema.shape.filter.describe(
+    'The group skips messages that lack any of these values. With `topics` and without `filter`, it has none.',
+  ),
   ordered: z
     .boolean()
     .optional()
@@ -66,6 +69,7 @@ const replayBodySchema = z.strictObject({
 const groupSchema = z.object({
   name: z.string(),
   topics: z.array(z.string()),
+  filter: groupSettingsSchema.shape.filter,
   ordered: z.boolean(),
   maxAttempts: size,
   maxInFlight: size,
@@ -150,7 +154,7 @@ export const queueEndpoints = [
     tag: 'queues',
     summary: 'Define, pause or resume a group',
     description:
-      'Changes settings of a group; those that are left out stay as they are. Topics and order cannot change once the group has delivered messages. While a group is paused, its messages wait, and workers can still settle those that they have.',
+      'Changes settings of a group; those that are left out stay as they are. Topics, filter and order cannot change once the group has delivered messages. While a group is paused, its messages wait, and workers can still settle those that they have.',
     scope: operations.defineGroup.scope,
     parameters: [groupParameter],
     body: { name: 'GroupChanges', of: groupChangesSchema, example: { maxAttempts: 10, paused: false } },
@@ -225,7 +229,7 @@ function groupView({ group: name, oldestMs, ...others }: Group): z.output<typeof
   const { topics, ordered, maxAttempts, maxInFlight, paused, owner, depth, inFlight, retrying, deadLetters } = others;
   const oldestAt = oldestMs === null ? null : new Date(oldestMs).toISOString();
   const figures = { owner, depth, oldestAt, inFlight, retrying, deadLetters };
-  return { name, topics, ordered, maxAttempts, maxInFlight, paused, ...figures };
+  return { name, topics, filter: others.filter, ordered, maxAttempts, maxInFlight, paused, ...figures };
 }
 
 function unsettledView({ key, publishedMs, atMs, ...others }: WaitingMessage): z.output<typeof unsettledMessageSchema> {

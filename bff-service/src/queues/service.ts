@@ -14,6 +14,7 @@ import { parseInput } from '@grapevine/shared/http/parse.ts';
 import { z } from 'zod';
 import type { GroupSchema, InspectResponseSchema, Queues } from '../generated/grapevine/v1/queues_pb.ts';
 import { given } from '../given.ts';
+import { filterView, givenFilter } from '../messages/filter.ts';
 import type { StreamPorts } from '../messages/stream-ports.ts';
 import { callerOf } from '../rpc/rpc-call.ts';
 import { groupOf, jobView, resultView, settlementsOf } from './jobs.ts';
@@ -30,10 +31,11 @@ export function queuesService(ports: StreamPorts): ServiceImpl<typeof Queues> {
   const { cluster } = ports;
   return {
     work: (requests, context) => work(ports, callerOf(context, 'work'), requests),
-    async define({ group, topics, ordered, maxAttempts, maxInFlight, paused, skipBeforeMs }, context) {
+    async define({ group, topics, filter, ordered, maxAttempts, maxInFlight, paused, skipBeforeMs }, context) {
       const caller = callerOf(context, 'defineGroup');
       const settings = withNodeNames({
         topics: topics.length === 0 ? undefined : topics,
+        filter: givenFilter(filter),
         ordered,
         maxAttempts: given(maxAttempts),
         maxInFlight: given(maxInFlight),
@@ -94,6 +96,7 @@ function reportView(report: ResponseOf<'inspectGroup'>): MessageInitShape<typeof
   const { ordered, maxAttempts, maxInFlight, inFlight, unsettled, next } = report;
   return {
     ...figuresOf(report),
+    filter: filterView(report.filter),
     ordered,
     maxAttempts,
     maxInFlight,

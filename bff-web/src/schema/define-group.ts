@@ -2,15 +2,20 @@ import { groupSettingsSchema, replayRequestSchema, withNodeNames } from '@grapev
 import { parseInput } from '@grapevine/shared/http/parse.ts';
 import { builder } from './builder.ts';
 import { groupOf, QueueGroupType, queueRules } from './queue-group.ts';
+import { givenFilter, SelectionFilterInput } from './selection.ts';
 
 builder.mutationFields((t) => ({
   defineQueueGroup: t.field({
     type: QueueGroupType,
     description:
-      'Changes the settings of a group. Those that are left out stay as they are. Topics and order cannot change once the group has delivered messages.',
+      'Changes the settings of a group. Those that are left out stay as they are. Topics, filter and order cannot change once the group has delivered messages.',
     args: {
       name: t.arg.string({ required: true }),
       topics: t.arg.stringList({ description: 'At most 16. Default: the topic with the name of the group.' }),
+      filter: t.arg({
+        type: SelectionFilterInput,
+        description: 'The group skips other messages. With `topics` and without `filter`, it has none.',
+      }),
       ordered: t.arg.boolean({
         description: 'Delivers messages with the same key in order, one at a time. Default: false.',
       }),
@@ -31,6 +36,7 @@ builder.mutationFields((t) => ({
       const group = groupOf(name);
       const given = withNodeNames({
         topics: args.topics ?? undefined,
+        filter: givenFilter(args.filter),
         ordered: args.ordered ?? undefined,
         maxAttempts: args.maxAttempts ?? undefined,
         maxInFlight: args.maxInFlight ?? undefined,

@@ -4,6 +4,7 @@ import { groupNameSchema } from '@grapevine/shared/contracts/queue-api.ts';
 import { parseInput } from '@grapevine/shared/http/parse.ts';
 import { builder, type FieldRules } from './builder.ts';
 import { readSize, readTopicCursor, topicCursor } from './page-arguments.ts';
+import { SelectionFilterType } from './selection.ts';
 
 export const QueueGroupType = builder.objectRef<Group>('QueueGroup').implement({
   description:
@@ -11,6 +12,11 @@ export const QueueGroupType = builder.objectRef<Group>('QueueGroup').implement({
   fields: (t) => ({
     name: t.exposeString('group'),
     topics: t.exposeStringList('topics'),
+    filter: t.expose('filter', {
+      type: SelectionFilterType,
+      nullable: true,
+      description: 'The group skips other messages.',
+    }),
     ordered: t.exposeBoolean('ordered', {
       description: 'Whether messages with the same key are delivered in order, one at a time.',
     }),

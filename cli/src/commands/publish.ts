@@ -8,6 +8,7 @@ import { addTargetOptions, type TargetOptions } from '../calls/target.ts';
 import { CommandError } from '../command-error.ts';
 import type { Context } from '../context.ts';
 import { readBody } from '../files/read-document.ts';
+import { addHeader } from '../terminal/header-option.ts';
 import { printableJson } from '../terminal/printable.ts';
 import { wholeNumber } from '../terminal/whole-number.ts';
 
@@ -84,12 +85,6 @@ function queryOf({ acks, timeout }: PublishOptions): string {
   if (acks !== undefined) query.set('acks', String(acks));
   if (timeout !== undefined) query.set('timeoutMs', String(timeout));
   return query.size === 0 ? '' : `?${query}`;
-}
-
-function addHeader(text: string, headers: Readonly<Record<string, string>>): Record<string, string> {
-  const [, name, value] = /^([^=]+)=(.*)$/s.exec(text) ?? [];
-  if (name === undefined || value === undefined) throw new InvalidArgumentError('Expected name=value.');
-  return { ...headers, [name]: value };
 }
 
 /** A header cannot carry control characters, and loses the spaces at its ends, which would make different keys equal. */

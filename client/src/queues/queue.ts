@@ -1,3 +1,4 @@
+import type { MessageFilter } from '../message-filter.ts';
 import type { Api } from '../transport/api.ts';
 import { whenAborted } from '../transport/when-aborted.ts';
 import type { Job } from './job.ts';
@@ -16,6 +17,8 @@ export interface WorkOptions {
 export interface GroupSettings {
   /** The topics whose messages the group processes, at most 16. Default: the one with its name. */
   readonly topics?: readonly string[];
+  /** The group skips other messages. With `topics` and without `filter`, it has none. */
+  readonly filter?: MessageFilter | undefined;
   /** Delivers messages with the same key in order, one at a time. */
   readonly ordered?: boolean;
   /** After this many failed attempts, a message moves to the dead-letter topic. Default: 5. */
@@ -31,6 +34,7 @@ export interface GroupSettings {
 /** What a group has to do. */
 export interface GroupReport {
   readonly topics: readonly string[];
+  readonly filter?: MessageFilter;
   readonly paused: boolean;
   /** Messages that are not settled. */
   readonly depth: number;
@@ -45,6 +49,7 @@ export interface GroupReport {
 /** Large numbers are texts in JSON. */
 interface GroupFigures {
   readonly topics: readonly string[];
+  readonly filter?: MessageFilter;
   readonly paused: boolean;
   readonly depth: string;
   readonly oldestMs: string;
@@ -67,7 +72,7 @@ export class Queue {
     this.#closed = closed;
   }
 
-  /** Changes how the group works. Topics and order cannot change once it has delivered messages. */
+  /** Changes how the group works. Topics, filter and order cannot change once it has delivered messages. */
   async define(settings: GroupSettings, { signal }: Pick<WorkOptions, 'signal'> = {}): Promise<void> {
     // The API takes 0 for a setting that was left out.
     for (const name of ['maxAttempts', 'maxInFlight'] as const) {
@@ -96,6 +101,7 @@ export class Queue {
     const oldestMs = Number(report.oldestMs);
     return {
       topics: report.topics,
+      ...(report.filter && { filter: report.filter }),
       paused: report.paused,
       depth: Number(report.depth),
       oldest: oldestMs === 0 ? undefined : new Date(oldestMs),

@@ -83,11 +83,11 @@ export class OutgoingRoute implements Stoppable {
   async #copyAll(run: RouteRun): Promise<void> {
     const { signal } = run;
     const { grapevine, queue, openTarget, clock } = this.#ports;
-    const { topics, start } = this.#config;
+    const { topics, filter, start } = this.#config;
     const now = new Date(clock.wallMs());
     const skipBefore = start === 'new' ? now : new Date(start === 'all' ? 0 : start);
     // Only a new group skips something.
-    await queue.define({ topics, ordered: true, maxAttempts: limits.attempts, skipBefore }, { signal });
+    await queue.define({ topics, filter, ordered: true, maxAttempts: limits.attempts, skipBefore }, { signal });
     const cluster = await clusterName(grapevine, clock.wallMs());
     const { oldest = now } = await queue.inspect({ signal });
     const target = await openTarget(oldest);

@@ -113,8 +113,8 @@ export class Endpoint implements Stoppable {
       try {
         // Only a new endpoint skips something: it begins with the messages that are published from now on.
         const skipBefore = new Date(this.#ports.clock.wallMs());
-        const { topics, ordered } = this.#config;
-        await queue.define({ topics, ordered, maxAttempts, skipBefore }, { signal });
+        const { topics, filter, ordered } = this.#config;
+        await queue.define({ topics, filter, ordered, maxAttempts, skipBefore }, { signal });
         if (this.#state.state === 'failed') {
           this.#reason = undefined;
           metrics.setFailing(this.name, false);

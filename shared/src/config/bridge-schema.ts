@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { limits } from '../contracts/limits.ts';
+import { messageFilterSchema } from '../contracts/message-filter.ts';
 import { readableTopicSchema } from '../contracts/queue-api.ts';
 import { topicPatternSchema } from '../contracts/topic-pattern.ts';
 import { isInternalTopic } from '../log/internal-topics.ts';
@@ -73,6 +74,11 @@ const outgoing = z
       .max(limits.groupTopics)
       .describe(
         'Topics to copy: names, or prefixes followed by *. They cannot change once the route has copied something: add a route with another name.',
+      ),
+    filter: messageFilterSchema
+      .optional()
+      .describe(
+        'Copies only messages with this `key`, `author` and `headers`. Cannot change once messages were copied or skipped.',
       ),
     start,
     nats: z

@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { limits } from '../contracts/limits.ts';
+import { messageFilterSchema } from '../contracts/message-filter.ts';
 import { readableTopicSchema } from '../contracts/queue-api.ts';
 import { baseUrl, file, host, networks, port } from './fields.ts';
 
@@ -29,6 +30,11 @@ const endpoint = z.strictObject({
     .max(limits.groupTopics)
     .describe(
       'Topics whose messages are sent. They cannot change once messages were sent: add an endpoint with another name instead.',
+    ),
+  filter: messageFilterSchema
+    .optional()
+    .describe(
+      'Sends only messages with this `key`, `author` and `headers`. Cannot change once messages were sent or skipped.',
     ),
   ordered: z
     .boolean()

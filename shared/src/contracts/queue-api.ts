@@ -5,6 +5,7 @@ import { boundedList } from './bounded-list.ts';
 import { expected } from './expected.ts';
 import { limits } from './limits.ts';
 import { messageSchema } from './message.ts';
+import { messageFilterSchema } from './message-filter.ts';
 import { topicNameSchema } from './topic-name.ts';
 
 const maxCount = Number.MAX_SAFE_INTEGER;
@@ -95,8 +96,10 @@ export type ExtendResponse = z.infer<typeof extendResponseSchema>;
 
 /** Settings of a group. Those that are left out stay as they are; a new group has the defaults. */
 export const groupSettingsSchema = z.strictObject({
-  /** Default: the topic with the name of the group. Topics and order cannot change once the group has delivered messages. */
+  /** Default: the topic with the name of the group. Topics, filter and order cannot change once the group has delivered messages. */
   topics: boundedList(readableTopicSchema, 1, limits.groupTopics).optional(),
+  /** Other messages of the topics are skipped. It belongs to the topics: with `topics` and without it, the group has none. */
+  filter: messageFilterSchema.optional(),
   /** Whether messages with the same key are delivered in order, one at a time. Default: no. */
   isOrdered: z.boolean().optional(),
   /** After this many failed attempts, a message moves to the dead-letter topic. Default: 5. */
@@ -139,6 +142,7 @@ export const groupSummarySchema = z.object({
   /** The node that delivers its messages; null if none does at present. */
   owner: z.string().nullable(),
   topics: z.array(z.string()),
+  filter: messageFilterSchema.optional(),
   isOrdered: z.boolean(),
   maxAttempts: count,
   maxInFlight: count,
@@ -213,4 +217,6 @@ export const voteResponseSchema = z.object({
   isRecovering: z.boolean(),
   /** The voters that this one considers unfit to own groups. */
   doubts: z.array(z.string()),
+  /** Whether the voter can deliver groups with a filter. Release 0.2.0 cannot. */
+  knowsFilters: z.boolean().default(false),
 });

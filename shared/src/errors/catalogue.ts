@@ -174,7 +174,7 @@ export const catalogue = {
   },
   GROUP_IN_USE: {
     status: 409,
-    title: 'The group exists with other topics or another order',
+    title: 'The group exists with other topics, another filter or another order',
     remedy: 'Use another name for the group, or remove it first: what it has settled depends on its topics.',
     retryable: false,
   },

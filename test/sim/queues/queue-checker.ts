@@ -15,6 +15,7 @@ export const promises = {
   Q7: 'in the end all nodes agree on what is settled',
   Q8: 'a change of a group never takes effect after a later owner has served workers without it',
   Q9: 'a message is not delivered while its extended lease lasts, whatever is replayed',
+  Q10: 'a message that the filter of its group skips is never delivered',
 } as const;
 
 export class BrokenPromise extends Error {
@@ -53,7 +54,8 @@ export class QueueChecker {
     this.#tracked.set(nameOf(place), { message, place, attempt: 0, settledMs: undefined });
   }
 
-  delivered(node: QueueNode, { name: group, isOrdered }: SimGroup, delivery: Delivery): void {
+  delivered(node: QueueNode, simGroup: SimGroup, delivery: Delivery): void {
+    const { name: group, isOrdered } = simGroup;
     const name = nameOf(delivery);
     const tracked = this.#tracked.get(name);
     if (tracked === undefined) throw new BrokenPromise('Q1', `${node.name} delivered ${name}, which nobody published`);
@@ -64,6 +66,7 @@ export class QueueChecker {
       (other) => other !== node && other.queues?.mayDeliver(group, other.now().monotonicMs) === true,
     );
     if (rival !== undefined) throw new BrokenPromise('Q2', `${where} while ${rival.name} could`);
+    if (isSkipped(simGroup, tracked.message)) throw new BrokenPromise('Q10', `${where}, by ${tracked.message.author}`);
     if (tracked.settledMs !== undefined) {
       throw new BrokenPromise('Q3', `${where}, settled at ${tracked.settledMs.toFixed(0)}`);
     }
@@ -77,7 +80,7 @@ export class QueueChecker {
       throw new BrokenPromise('Q6', `${where} with token ${epoch}.${counter} after ${last.epoch}.${last.counter}`);
     }
     this.#lastToken.set(group, delivery.token);
-    if (isOrdered) this.#requireOrder(node, group, tracked, delivery, where);
+    if (isOrdered) this.#requireOrder(node, simGroup, tracked, delivery, where);
   }
 
   /** A worker has stopped working on a message, in time or not. */
@@ -101,6 +104,14 @@ export class QueueChecker {
     ).length;
   }
 
+  /** Settled messages that pass the filter of a group must have had a worker. */
+  requireDelivery(group: SimGroup): void {
+    const lost = this.#present(group.topics).find(
+      ({ message, attempt }) => attempt === 0 && !isSkipped(group, message),
+    );
+    if (lost !== undefined) throw new BrokenPromise('Q1', `${lost.message.id} of ${group.name} was never delivered`);
+  }
+
   requireAgreement(group: string): void {
     const states = this.#nodes.map(({ queues }) => {
       const summary = queues?.state(group)?.summary() ?? [];
@@ -116,7 +127,14 @@ export class QueueChecker {
     );
   }
 
-  #requireOrder(node: QueueNode, group: string, { message, place }: Tracked, delivery: Delivery, where: string): void {
+  #requireOrder(
+    node: QueueNode,
+    simGroup: SimGroup,
+    { message, place }: Tracked,
+    delivery: Delivery,
+    where: string,
+  ): void {
+    const { name: group } = simGroup;
     if (message.key === undefined) return;
     const line = `${group} ${message.key}`;
     const busy = this.#busy.get(line);
@@ -128,12 +146,17 @@ export class QueueChecker {
     for (const earlier of this.#tracked.values()) {
       if (earlier.message.key !== message.key || earlier.message.topic !== message.topic) continue;
       if (earlier.place.origin !== place.origin || earlier.place.seq >= place.seq) continue;
-      if (node.queues?.state(group)?.isSettled(earlier.place) === true) continue;
+      if (isSkipped(simGroup, earlier.message) || node.queues?.state(group)?.isSettled(earlier.place) === true)
+        continue;
       throw new BrokenPromise('Q4', `${where} before ${earlier.message.id} with the same key`);
     }
     // The clock of the node may be slower or faster than the worker's.
     this.#busy.set(line, { place, untilMs: this.#nowMs() + delivery.leaseMs * 0.97 });
   }
+}
+
+function isSkipped({ filter }: SimGroup, { author }: SimMessage): boolean {
+  return filter !== undefined && filter.author !== author;
 }
 
 /** The order in which nodes learned of the logs does not matter. */

@@ -111,7 +111,7 @@ export class QueueNode {
       { ...options, hasLostData: this.#hasLostData },
       {
         reader: {
-          read: (topics, after, limit) => this.disk.read(topics, after, limit),
+          read: (...query) => this.disk.read(...query),
           find: (...query) => this.disk.find(...query),
           before: (wallMs) => this.disk.before(wallMs),
           nextRunMs: this.disk.nextRunMs,

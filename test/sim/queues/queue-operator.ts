@@ -5,7 +5,7 @@ import type { QueueWorld } from './queue-world.ts';
 
 /** Only replayed, so its workers keep their jobs. */
 export const replayedGroup: SimGroup = { name: 'reports', topics: ['reports'], isOrdered: false, isSlow: true };
-/** Also removed, and defined with other topics and another order. */
+/** Also removed, and defined with other topics, filter and order. */
 export const redefinedGroup: SimGroup = { name: 'audit', topics: ['audit'], isOrdered: false };
 
 /** Changes a group again and again until the world is calm. */
@@ -34,7 +34,8 @@ function anyChange({ random }: QueueWorld, group: SimGroup, number: number): Req
   const limits = { maxInFlight: 100 + number };
   if (chance === 2) return { type: 'define', rules: limits };
   const topics = random.below(2) === 0 ? ['audit'] : ['audit', 'news'];
-  return { type: 'define', rules: { ...limits, topics, isOrdered: random.below(2) === 0 } };
+  const filter = number % 2 === 0 ? { author: 'ada' } : undefined;
+  return { type: 'define', rules: { ...limits, topics, filter, isOrdered: random.below(2) === 0 } };
 }
 
 /** What the owner writes from now on reaches the others only after its successor has started. */

@@ -13,6 +13,7 @@ import type { QueueNode } from './queue-node.ts';
 export interface SimGroup {
   readonly name: string;
   readonly topics: readonly string[];
+  readonly filter?: { readonly author: string };
   readonly isOrdered: boolean;
   /** Whether many of its jobs take longer than a lease. */
   readonly isSlow?: boolean;
@@ -51,8 +52,8 @@ export class QueueWorkers {
 
   /** Defines a group, however long it takes, and then calls back. */
   define(group: SimGroup, then: () => void): void {
-    const { topics, isOrdered } = group;
-    const rules = { topics, isOrdered, maxAttempts: 5 };
+    const { topics, filter, isOrdered } = group;
+    const rules = { topics, filter, isOrdered, maxAttempts: 5 };
     this.#request(group, this.#anyNode(), { type: 'define', rules }, (response) => {
       if (response?.type === 'defined') then();
       else this.#world.schedule(50, () => this.define(group, then));

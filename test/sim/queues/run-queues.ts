@@ -17,17 +17,19 @@ const faultsMs = 10_000;
 const calmMs = 30_000;
 const checkMs = 250;
 
-const groups: readonly SimGroup[] = [
+const plainGroups: readonly SimGroup[] = [
   { name: 'mails', topics: ['mails'], isOrdered: false },
   { name: 'billing', topics: ['orders', 'refunds'], isOrdered: true },
 ];
+const filteredGroups = plainGroups.map((group) => ({ ...group, filter: { author: 'ada' } }));
 const usualTopics = ['mails', 'orders', 'refunds', 'news'];
 
 /** Runs queues under faults, ends the faults, and checks that everything is settled. With every fourth seed, an operator changes further groups.
- * `prepare` can plan more for the run. */
+ * With two of five seeds, the groups have a filter. `prepare` can plan more for the run. */
 export function runQueues(seed: number, prepare?: (world: QueueWorld) => void): QueueRun {
   const voters = seed % 3 === 0 ? 5 : 3;
   const world = new QueueWorld(seed, voters + (seed % 2), voters);
+  const groups = seed % 5 >= 3 ? filteredGroups : plainGroups;
   prepare?.(world);
   try {
     for (const node of world.nodes) node.start();
@@ -35,7 +37,7 @@ export function runQueues(seed: number, prepare?: (world: QueueWorld) => void): 
       const start = (): void => {
         for (let worker = 0; worker < 3; worker++) world.workers.work(group);
       };
-      if (group.isOrdered) world.workers.define(group, start);
+      if (group.isOrdered || group.filter !== undefined) world.workers.define(group, start);
       else start();
     }
     const hasOperator = seed % 4 === 0;
@@ -45,8 +47,11 @@ export function runQueues(seed: number, prepare?: (world: QueueWorld) => void): 
     if (seed % 8 !== 4) disturb(world);
     world.runUntil(faultsMs);
     calm(world);
-    waitUntilSettled(world);
-    for (const { name } of groups) world.checker.requireAgreement(name);
+    waitUntilSettled(world, groups);
+    for (const group of groups) {
+      world.checker.requireAgreement(group.name);
+      world.checker.requireDelivery(group);
+    }
   } catch (error) {
     return { world, error };
   }
@@ -62,7 +67,7 @@ function operate(world: QueueWorld, group: SimGroup): void {
   loseOwnersOften(world, group);
 }
 
-function waitUntilSettled(world: QueueWorld): void {
+function waitUntilSettled(world: QueueWorld, groups: readonly SimGroup[]): void {
   for (let atMs = faultsMs; atMs < faultsMs + calmMs; atMs += checkMs) {
     world.runUntil(atMs);
     if (groups.every(({ name, topics }) => world.checker.unsettled(name, topics) === 0)) return;
@@ -80,7 +85,8 @@ function publishOften(world: QueueWorld, topics: readonly string[], id: number):
       const topic = anyOf(topics, random.below(topics.length));
       const key = random.below(3) === 0 ? undefined : `key-${random.below(4)}`;
       const priority = random.below(3) as Priority;
-      node.publish({ id, topic, key, priority }, random.below(6) === 0 ? random.below(3_000) : 0);
+      const author = id % 4 === 0 ? 'bob' : 'ada';
+      node.publish({ id, topic, key, author, priority }, random.below(6) === 0 ? random.below(3_000) : 0);
     }
     publishOften(world, topics, id + 1);
   });

@@ -3,6 +3,13 @@ import { z } from 'zod';
 const groupSchema = z.object({
   name: z.string(),
   topics: z.array(z.string()),
+  filter: z
+    .object({
+      key: z.string().nullable(),
+      author: z.string().nullable(),
+      headers: z.record(z.string(), z.string()).nullable(),
+    })
+    .nullable(),
   ordered: z.boolean(),
   maxAttempts: z.number(),
   maxInFlight: z.number(),
@@ -17,7 +24,7 @@ const groupSchema = z.object({
 export type QueueGroup = z.infer<typeof groupSchema>;
 
 const groupFields =
-  'name topics ordered maxAttempts maxInFlight paused owner depth oldestAt inFlight retrying deadLetters';
+  'name topics filter { key author headers } ordered maxAttempts maxInFlight paused owner depth oldestAt inFlight retrying deadLetters';
 const nextSchema = z.object({ hasNextPage: z.boolean(), endCursor: z.string().nullable() });
 
 export const groupsSchema = z.object({ queueGroups: z.object({ nodes: z.array(groupSchema), pageInfo: nextSchema }) });

@@ -88,6 +88,13 @@ function Pager({ next, after, onChange }: PagerProps) {
   );
 }
 
+/** Such as `author = ada, header region = eu`. */
+function conditionsOf({ headers, ...fields }: NonNullable<QueueGroup['filter']>): string {
+  const ofFields = Object.entries(fields).filter(([, value]) => value !== null);
+  const ofHeaders = Object.entries(headers ?? {}).map(([name, value]) => [`header ${name}`, value]);
+  return [...ofFields, ...ofHeaders].map((condition) => condition.join(' = ')).join(', ');
+}
+
 function factsOf(group: QueueGroup) {
   const { topics, ordered, maxAttempts, maxInFlight, owner, depth, oldestAt, inFlight, retrying, deadLetters } = group;
   return [
@@ -98,6 +105,7 @@ function factsOf(group: QueueGroup) {
     ['Dead letters', count(deadLetters)],
     ['Attempts', `at most ${count(maxAttempts)}`],
     ['Order', ordered ? 'by key, one at a time' : 'none'],
+    ['Filter', group.filter === null ? 'none' : <span class="stranger">{printable(conditionsOf(group.filter))}</span>],
     ['Delivered by', owner === null ? '–' : <a href={links.node(owner)}>{owner}</a>],
     [
       'Topics',

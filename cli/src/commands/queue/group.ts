@@ -3,6 +3,7 @@ import { topicSegment } from '@grapevine/shared/contracts/topic-name.ts';
 import { z } from 'zod';
 import type { GatewayClient } from '../../calls/gateway-client.ts';
 import { CommandError } from '../../command-error.ts';
+import { printableJson } from '../../terminal/printable.ts';
 
 export const groupHelp = 'the name of the group';
 
@@ -10,6 +11,7 @@ export const groupHelp = 'the name of the group';
 export const groupSchema = z.looseObject({
   name: z.string(),
   topics: z.array(z.string()),
+  filter: z.looseObject({}).optional(),
   ordered: z.boolean(),
   maxAttempts: z.int(),
   maxInFlight: z.int(),
@@ -29,9 +31,10 @@ export function pathOf(group: string): string {
 }
 
 /** How a group delivers, in one line. */
-export function settingsOf({ topics, ordered, maxAttempts, maxInFlight, paused }: Group): string {
+export function settingsOf({ topics, filter, ordered, maxAttempts, maxInFlight, paused }: Group): string {
   const parts = [
     `Reads ${topics.join(', ')}`,
+    ...(filter === undefined ? [] : [`only ${printableJson(filter)}`]),
     ...(ordered ? ['in order of each key'] : []),
     `${maxAttempts} attempts`,
     `at most ${maxInFlight} in flight`,

@@ -5,11 +5,12 @@ import { addTargetOptions, type TargetOptions } from '../../calls/target.ts';
 import type { Context } from '../../context.ts';
 import { exitCodes } from '../../exit-codes.ts';
 import { requireConsent } from '../../terminal/confirm.ts';
+import { addFilterOptions, type FilterOptions, filterOf } from '../../terminal/filter-options.ts';
 import { parsePastTime } from '../../terminal/past-time.ts';
 import { wholeNumber } from '../../terminal/whole-number.ts';
 import { groupHelp, groupSchema, pathOf, requireGroup, settingsOf } from './group.ts';
 
-interface DefineOptions extends TargetOptions {
+interface DefineOptions extends TargetOptions, FilterOptions {
   readonly topic?: readonly string[];
   readonly ordered?: boolean;
   readonly maxAttempts?: number;
@@ -50,17 +51,27 @@ export function addDefine(queue: Command, context: Context): void {
     .addHelpText(
       'after',
       `
-Topics and order cannot change once the group has delivered messages: use another name for the group.
+Topics, filter and order cannot change once the group has delivered messages: use another name for the group.
+The filter belongs to the topics: with --topic and without --key, --author or --header, the group has none.
 Exit codes: ${exitCodes.ok} defined · ${exitCodes.failed} refused · ${exitCodes.unreachable} unreachable · ${exitCodes.usage} wrong usage
 Examples:
   grapevine queue define audit --topic invoices refunds --ordered
-  grapevine queue define invoices --max-attempts 10`,
+  grapevine queue define invoices --max-attempts 10
+  grapevine queue define eu-invoices --topic invoices --header region=eu`,
     );
+  addFilterOptions(command);
   addTargetOptions(command);
   command.action(async (group: string, options: DefineOptions) => {
     const client = await gatewayFor(context, options);
     const { topic: topics, ordered, maxAttempts, maxInFlight, skipBefore } = options;
-    await change(context, client, group, { topics, ordered, maxAttempts, maxInFlight, skipBefore });
+    await change(context, client, group, {
+      topics,
+      filter: filterOf(options),
+      ordered,
+      maxAttempts,
+      maxInFlight,
+      skipBefore,
+    });
   });
 }
 

@@ -57,7 +57,9 @@ export function messageHandlers(
         items: complete.map(messageJson),
         token: encodeToken(vector),
         more,
-        ...(erasures && { erased: views.erasures(since, vector, topics).filter(({ topic }) => selectsTopic(selection, topic)) }),
+        ...(erasures && {
+          erased: views.erasures(since, vector, topics).filter(({ topic }) => selectsTopic(selection, topic)),
+        }),
       };
     },
     async erase({ ids, acks, timeoutMs }, { identity, response }) {

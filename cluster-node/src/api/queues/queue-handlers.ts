@@ -50,7 +50,14 @@ export function queueHandlers(
     listGroups: (part, { identity }) => queues.list(part, (group, topics) => hasGroupAccess(identity, group, topics)),
     vote(question) {
       const { requestId, agreed, vector, isRecovering, doubts } = queues.vote(question);
-      return { requestId, agreed: [...agreed], vector: encodeToken(vector), isRecovering, doubts: [...doubts] };
+      return {
+        requestId,
+        agreed: [...agreed],
+        vector: encodeToken(vector),
+        isRecovering,
+        doubts: [...doubts],
+        knowsFilters: true,
+      };
     },
   };
 }

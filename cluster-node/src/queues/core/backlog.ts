@@ -69,13 +69,13 @@ export class Backlog {
   find(place: Place): Message | undefined {
     const loaded = this.#messages.get(place);
     if (loaded !== undefined) return loaded;
-    const position = this.#reader.find(this.#state.rules.topics, place);
+    const position = this.#findOnDisk(place);
     return position && messageAt(position, laneOf(position, this.#lanes));
   }
 
   /** Reads a damaged message again. Returns it if it still is, else the one that replaces it, or undefined if it was erased. */
   reread(damaged: Message): Message | undefined {
-    const position = this.#reader.find(this.#state.rules.topics, damaged.position);
+    const position = this.#findOnDisk(damaged.position);
     if (position === undefined) return undefined;
     if (position.isDamaged === true) return damaged;
     this.remove(damaged);
@@ -183,7 +183,13 @@ export class Backlog {
   }
 
   #readAfter(after: Vector): ReturnType<MessageReader['read']> {
-    return this.#reader.read(this.#state.rules.topics, after, readSize, (place) => this.#state.settledUntil(place));
+    const { topics, filter } = this.#state.rules;
+    return this.#reader.read(topics, after, readSize, (place) => this.#state.settledUntil(place), filter);
+  }
+
+  #findOnDisk(place: Place): Position | undefined {
+    const { topics, filter } = this.#state.rules;
+    return this.#reader.find(topics, place, filter);
   }
 
   /** Returns whether the message is new and not settled. */

@@ -119,7 +119,7 @@ export type QueueEvent =
  * - `no-owner`: no owner is known, or it has not started yet.
  * - `no-quorum`: this node owns the group, but cannot reach a majority of the voters.
  * - `not-confirmed`: the result depends on earlier records that a majority of the voters does not have yet.
- * - `different-topics`: the group exists with other topics or another order, which cannot change.
+ * - `different-topics`: the group exists with other topics, another filter or another order, which cannot change.
  * - `no-group`: the group was removed, or there is nothing to remove.
  * - `too-many`: too many workers are waiting.
  * - `store-failed`: the disk refused the records, or a dead letter could not be read. The worker still has its messages.

@@ -1,4 +1,5 @@
 import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
+import { normalFilter } from '@grapevine/shared/contracts/message-filter.ts';
 import type { Now } from '../../replication/core/ports.ts';
 import type { QueueEvent, Refusal } from './events.ts';
 import type { GroupQueue } from './group-queue.ts';
@@ -48,7 +49,7 @@ export function planRestatement({ queue: { state }, applied, nextToken }: Change
 function planDefinition(change: Extract<Change, { type: 'define' }>, ports: ChangePorts): ChangePlan | Refusal {
   const { state, isIdle } = ports.queue;
   const { group, isRemoved, isNew } = state;
-  const rules = { ...(isRemoved ? state.usualRules : state.rules), ...change.rules };
+  const rules = changedRules(isRemoved ? state.usualRules : state.rules, change.rules);
   const readsOtherwise = !isSameReading(state.rules, rules);
   if (readsOtherwise && (!isIdle || (state.hasProgress && !isRemoved))) return 'different-topics';
   const records: GroupRecord[] = [{ kind: 'define', group, token: ports.nextToken(), rules }];
@@ -63,6 +64,13 @@ function planDefinition(change: Extract<Change, { type: 'define' }>, ports: Chan
   if (readsOtherwise) return { records, changes: 'reading' };
   if (skipped !== undefined) return { records, changes: 'progress' };
   return { records, changes: !isNew && hasSameLimits(state.rules, rules) ? 'nothing' : 'limits' };
+}
+
+/** A filter belongs to its topics, so topics without a filter end it. */
+function changedRules(current: GroupRules, given: Partial<GroupRules>): GroupRules {
+  const { filter: changed, ...rules } = { ...current, ...given };
+  const filter = normalFilter(given.topics === undefined ? changed : given.filter);
+  return filter === undefined ? rules : { ...rules, filter };
 }
 
 function planRemoval({ queue: { state, exists }, nextToken }: ChangePorts): ChangePlan | Refusal {
@@ -94,7 +102,6 @@ function hasSameLimits(a: GroupRules, b: GroupRules): boolean {
 
 /** Whether two groups would deliver the same messages in the same order. */
 export function isSameReading(a: GroupRules, b: GroupRules): boolean {
-  return (
-    a.isOrdered === b.isOrdered && a.topics.length === b.topics.length && a.topics.every((t) => b.topics.includes(t))
-  );
+  const hasSameTopics = a.topics.length === b.topics.length && a.topics.every((topic) => b.topics.includes(topic));
+  return hasSameTopics && a.isOrdered === b.isOrdered && JSON.stringify(a.filter) === JSON.stringify(b.filter);
 }

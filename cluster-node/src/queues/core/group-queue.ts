@@ -95,7 +95,7 @@ const catchUpMs = 300_000;
  * their deliveries down. If the owner of another one dies, the next repeats them, except those that were settled, have failed or were extended.
  */
 export class GroupQueue {
-  /** The rules of the group when this object was made, whose topics and order it keeps. */
+  /** The rules of the group when this object was made, whose topics, filter and order it keeps. */
   readonly firstRules: GroupRules;
   readonly #options: LeaseOptions;
   readonly #ports: GroupQueuePorts;
@@ -112,6 +112,8 @@ export class GroupQueue {
   #hasLoaded = false;
   /** Messages in the states `leased` and `deciding`. */
   #inFlight = 0;
+  /** Those of them that no worker has or will get. They do not count for `maxInFlight`, or a steady flow of them would halt the group. */
+  #dropping = 0;
   /** Monotonic time at which messages are read again that no worker will get, because the disk refused their settlement. */
   #dropAgainMs = Number.POSITIVE_INFINITY;
 
@@ -323,7 +325,7 @@ export class GroupQueue {
 
   /** Messages that workers have, or about which a record is being written. */
   get inFlight(): number {
-    return this.#inFlight;
+    return this.#inFlight - this.#dropping;
   }
 
   /** Reads messages if there is room for more. */
@@ -361,7 +363,7 @@ export class GroupQueue {
 
   /** Whether workers have as many messages as they may have at the same time. */
   get #isFull(): boolean {
-    return this.#inFlight >= this.state.rules.maxInFlight;
+    return this.inFlight >= this.state.rules.maxInFlight;
   }
 
   #leased(): Message[] {
@@ -382,15 +384,17 @@ export class GroupQueue {
     return this.#inherited.startedMs + leaseMs * clockTolerance;
   }
 
-  /** Whether the message was published for another group that reads the same topic. */
-  #isForeign({ position: { onlyGroup } }: Message): boolean {
-    return onlyGroup !== undefined && onlyGroup !== this.group;
+  /** Whether the filter skips the message, or it was published for another group that reads the same topic. */
+  #isForeign({ position: { isSkipped, onlyGroup } }: Message): boolean {
+    return isSkipped === true || (onlyGroup !== undefined && onlyGroup !== this.group);
   }
 
   /** Settles messages that no worker has or will get. */
   #drop(gone: readonly Message[], now: Now): void {
     for (const message of gone) this.#withhold(message);
+    this.#dropping += gone.length;
     this.#decide({ gone }, now, (confirmation, { monotonicMs }) => {
+      this.#dropping -= gone.length;
       if (confirmation === 'failed') this.#dropAgainMs = Math.min(this.#dropAgainMs, monotonicMs + rewriteMs);
     });
   }

@@ -1,4 +1,5 @@
 import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
+import type { MessageFilter } from '@grapevine/shared/contracts/message-filter.ts';
 import type { Repetition } from '@grapevine/shared/contracts/repetition.ts';
 import type { Place, Token } from './records.ts';
 
@@ -15,6 +16,8 @@ export interface Position extends Place {
   readonly deliverAtMs: number;
   /** Only this group delivers the message; undefined for all. */
   readonly onlyGroup?: string | undefined;
+  /** The filter of the group skips the message. */
+  readonly isSkipped?: boolean;
   /** The message is delivered again at these times, each time until it is settled. `deliverAtMs` is the first one. */
   readonly repetition?: Repetition | undefined;
   /**
@@ -36,20 +39,22 @@ export type Lane = Priority | 'scheduled' | 'all';
 export interface MessageReader {
   /**
    * Returns messages of these topics that `after` does not cover, at most `limit`, in topic order. `reached` covers all that were read.
-   * Leaves out settled messages: `settledUntil` returns the first entry of a log, from a place on, that may not be settled.
+   * Leaves out settled messages: `settledUntil` returns the first entry of a log, from a place on, that may not be settled. Those that `filter` skips
+   * are returned too, with `isSkipped`.
    */
   read(
     topics: readonly string[],
     after: Vector,
     limit: number,
     settledUntil: (place: Place) => number,
+    filter?: MessageFilter,
   ): { readonly positions: readonly Position[]; readonly reached: Vector };
   /** The first time of a repetition after a wall-clock time; infinite if there is none. */
   nextRunMs(repetition: Repetition, afterMs: number): number;
   /** For each log, the number of first entries that were written before a wall-clock time. */
   before(wallMs: number): Vector;
   /** Returns the message at a position, if there is one of these topics. A damaged one may be of any topic. */
-  find(topics: readonly string[], place: Place): Position | undefined;
+  find(topics: readonly string[], place: Place, filter?: MessageFilter): Position | undefined;
 }
 
 export interface Lease {

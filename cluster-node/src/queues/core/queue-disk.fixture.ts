@@ -1,5 +1,7 @@
 import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
+import type { MessageFilter } from '@grapevine/shared/contracts/message-filter.ts';
 import { nextRunMs, type Repetition } from '@grapevine/shared/contracts/repetition.ts';
+import { isSkippedBy } from './job-filter.ts';
 import type { MessageReader, Position, Priority } from './message.ts';
 import type { Place, PlacedRecord, QueueRecord } from './records.ts';
 
@@ -10,6 +12,7 @@ export interface SimMessage {
   readonly topic: string;
   readonly hlc: bigint;
   readonly key: string | undefined;
+  readonly author?: string;
   readonly priority: Priority;
   readonly deliverAtMs: number;
   readonly repetition?: Repetition;
@@ -83,11 +86,11 @@ export class QueueDisk implements MessageReader {
     ).flat();
   }
 
-  read(topics: readonly string[], after: Vector, limit: number): ReturnType<MessageReader['read']> {
+  read(...[topics, after, limit, , filter]: Parameters<MessageReader['read']>): ReturnType<MessageReader['read']> {
     const unread: Position[] = [];
     for (const [origin, log] of this.#logs) {
       for (let seq = after.get(origin) ?? 0; seq < log.length; seq++) {
-        const position = this.find(topics, { origin, seq });
+        const position = this.find(topics, { origin, seq }, filter);
         if (position !== undefined) unread.push(position);
       }
     }
@@ -105,7 +108,7 @@ export class QueueDisk implements MessageReader {
     return new Map(Array.from(this.#logs, ([origin, log]) => [origin, log.findLastIndex(isEarlier) + 1]));
   }
 
-  find(topics: readonly string[], { origin, seq }: Place): Position | undefined {
+  find(topics: readonly string[], { origin, seq }: Place, filter?: MessageFilter): Position | undefined {
     const log = this.#logs.get(origin) ?? [];
     const isOurs = (entry: SimEntry | undefined): entry is SimMessage =>
       entry?.kind === 'message' && topics.includes(entry.topic);
@@ -113,9 +116,10 @@ export class QueueDisk implements MessageReader {
     if (!isOurs(entry)) return undefined;
     let from = seq;
     while (from > 0 && !isOurs(log[from - 1])) from--;
-    const { hlc, key, priority, deliverAtMs, repetition, onlyGroup } = entry;
+    const { hlc, key, author = '', priority, deliverAtMs, repetition, onlyGroup } = entry;
     if (this.damaged.has(entry.id))
       return { origin, seq, hlc, key: undefined, priority: 1, deliverAtMs: 0, from, isDamaged: true };
-    return { origin, seq, hlc, key, priority, deliverAtMs, repetition, onlyGroup, from };
+    const isSkipped = isSkippedBy(filter, { key, author, headers: {} });
+    return { origin, seq, hlc, key, priority, deliverAtMs, repetition, onlyGroup, isSkipped, from };
   }
 }

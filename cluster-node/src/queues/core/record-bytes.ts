@@ -16,7 +16,7 @@
  * 11 call       group · id 8 · u16 × (origin 16 · seq u48 · token)
  *
  * group     u8 length + ASCII                     token    epoch u48 · counter u48
- * rules     flags u8 (1: ordered, 2: paused) · attempts u16 · in flight u16 · topics u16 × (u8 length + ASCII)
+ * rules     flags u8 (1: ordered, 2: paused) · attempts u16 · in flight u16 · topics u16 × (u8 length + ASCII); see stored-filter.ts
  * ranges    u16 × (origin 16 · u16 × (from u48 · end u48))
  * failures  u16 × (origin 16 · seq u48 · run in ms since 1970 u48 · attempts u16 · next attempt in ms since 1970 u48 · reason u16 length + UTF-8)
  * holds     u16 × (origin 16 · seq u48 · run u48 · token · attempt u16 · held for u48 ms · lease u48 ms)
@@ -37,13 +37,13 @@ import type {
   Delivered,
   Failure,
   GroupRecord,
-  GroupRules,
   Hold,
   LogRanges,
   QueueRecord,
   Release,
   Token,
 } from './records.ts';
+import { fromStoredRules, type StoredRules, toStoredRules } from './stored-filter.ts';
 
 const version = 1;
 const kinds = [
@@ -111,7 +111,7 @@ function writeGroupRecord(writer: ByteWriter, record: GroupRecord | ChangeMark):
       break;
     case 'define':
       writeToken(writer, record.token);
-      writeRules(writer, record.rules);
+      writeRules(writer, toStoredRules(record.rules));
       break;
     case 'settle':
       writeToken(writer, record.replay);
@@ -146,7 +146,7 @@ function readRecord(reader: ByteReader): QueueRecord | undefined {
     case 'call':
       return { kind, group, call: toHex(reader.bytes(callBytes)), deliveries: readDeliveries(reader) };
     case 'define':
-      return { kind, group, token: readToken(reader), rules: readRules(reader) };
+      return { kind, group, token: readToken(reader), rules: fromStoredRules(readRules(reader)) };
     case 'settle':
       return { kind, group, replay: readToken(reader), settled: readRanges(reader) };
     case 'retry':
@@ -186,14 +186,14 @@ function readRelease(reader: ByteReader): Release {
 
 const flags = { ordered: 1, paused: 2 } as const;
 
-function writeRules(writer: ByteWriter, { isOrdered, isPaused, maxAttempts, maxInFlight, topics }: GroupRules): void {
+function writeRules(writer: ByteWriter, { isOrdered, isPaused, maxAttempts, maxInFlight, topics }: StoredRules): void {
   writer.u8((isOrdered ? flags.ordered : 0) + (isPaused ? flags.paused : 0));
   writer.u16(maxAttempts);
   writer.u16(maxInFlight);
   writeList(writer, topics, (topic) => writer.text8(topic));
 }
 
-function readRules(reader: ByteReader): GroupRules {
+function readRules(reader: ByteReader): StoredRules {
   const flag = reader.u8();
   return {
     isOrdered: (flag & flags.ordered) !== 0,

@@ -1,4 +1,5 @@
 import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
+import type { MessageFilter } from '@grapevine/shared/contracts/message-filter.ts';
 import type { Range } from './range-set.ts';
 
 /** The position of a message. */
@@ -29,6 +30,8 @@ export interface Token {
 export interface GroupRules {
   /** None: the group was removed. */
   readonly topics: readonly string[];
+  /** Other messages of the topics are settled without a worker. In the form of `normalFilter`. */
+  readonly filter?: MessageFilter | undefined;
   /** Whether messages with the same key are delivered in order, one at a time. */
   readonly isOrdered: boolean;
   /** After this many failed attempts, a message moves to the dead-letter topic. */

@@ -27,3 +27,19 @@ test('the count of a long backlog is reused for a while, but not once it is shor
   assert.equal((await depths.of(state)).depth, 18_500);
   assert.equal(await depthAfterSettling(19_000), 1_000);
 });
+
+test('messages that the filter of a group skips are not counted, however many there are', async () => {
+  const { log } = await MemoryLogStore.open(nodeTreeHash);
+  const origin = new OriginLog('a');
+  const depths = new BacklogDepths(log.flushed, new ManualClock(0));
+  const state = new GroupState('jobs');
+  const rules = { ...state.usualRules, filter: { key: 'wanted' } };
+  state.apply({ kind: 'define', group: 'jobs', token: { epoch: 1, counter: 1 }, rules });
+  const skipped = Array(200).fill({ topic: 'jobs', key: 'other' });
+  await log.commit([origin.segment(skipped)]);
+  assert.deepEqual(await depths.of(state), { depth: 0, oldestMs: null });
+  for (let i = 0; i < 4; i++) await log.commit([origin.segment(skipped)]);
+  await log.commit([origin.segment([{ topic: 'jobs', key: 'wanted' }])]);
+  const { depth, oldestMs } = await depths.of(state);
+  assert.deepEqual([depth, typeof oldestMs], [1, 'number']);
+});

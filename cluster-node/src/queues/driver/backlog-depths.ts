@@ -1,9 +1,10 @@
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { KeyValueReader } from '../../storage/store/key-value.ts';
+import { isSameReading } from '../core/group-changes.ts';
 import type { GroupState } from '../core/group-state.ts';
 import type { GroupRules, Token } from '../core/records.ts';
-import { unsettledMessages } from './unsettled-messages.ts';
+import { costPerMessage, unsettledMessages } from './unsettled-messages.ts';
 
 /** Backlogs up to this length are counted for each report: about 10 ms. */
 const alwaysCounted = 10_000;
@@ -17,10 +18,15 @@ export interface Depth {
   readonly oldestMs: number | null;
 }
 
+interface CostedDepth extends Depth {
+  /** What the count took, as a number of messages of a group without a filter. */
+  readonly cost: number;
+}
+
 interface Count {
-  readonly depth: Promise<number>;
-  /** Other topics or a replay make the count useless. */
-  readonly topics: GroupRules['topics'];
+  readonly result: Promise<Depth>;
+  /** Other topics, another filter or a replay make the count useless. */
+  readonly rules: GroupRules;
   readonly replay: Token;
   /** Monotonic; infinite while it is being counted. */
   untilMs: number;
@@ -39,35 +45,45 @@ export class BacklogDepths {
   }
 
   async of(state: GroupState): Promise<Depth> {
-    const first = await this.#count(state, alwaysCounted);
-    if (first.depth === alwaysCounted) return { ...first, depth: await this.#sharedCount(state) };
-    this.#counts.delete(state.group);
-    return first;
+    const { cost, ...first } = await this.#count(state, alwaysCounted);
+    if (cost < alwaysCounted) {
+      this.#counts.delete(state.group);
+      return first;
+    }
+    const all = await this.#sharedCount(state);
+    return { depth: all.depth, oldestMs: first.oldestMs ?? all.oldestMs };
   }
 
-  #sharedCount(state: GroupState): Promise<number> {
-    const { group, replay } = state;
-    const { topics } = state.rules;
+  #sharedCount(state: GroupState): Promise<Depth> {
+    const { group, replay, rules } = state;
     const known = this.#counts.get(group);
-    const isSame = known !== undefined && known.replay === replay && known.topics.join() === topics.join();
-    if (isSame && this.#clock.monotonicMs() < known.untilMs) return known.depth;
-    const depth = this.#count(state, Number.POSITIVE_INFINITY).then((all) => all.depth);
-    const count = { depth, topics, replay, untilMs: Number.POSITIVE_INFINITY };
+    const isSame = known !== undefined && known.replay === replay && isSameReading(known.rules, rules);
+    if (isSame && this.#clock.monotonicMs() < known.untilMs) return known.result;
+    const result = this.#count(state, Number.POSITIVE_INFINITY);
+    const count = { result, rules, replay, untilMs: Number.POSITIVE_INFINITY };
     this.#counts.set(group, count);
     const keepFor = (messages: number): void => {
       count.untilMs = this.#clock.monotonicMs() + Math.min(maxReuseMs, messages * reuseMsPerMessage);
     };
-    depth.then(keepFor, () => keepFor(0));
-    return depth;
+    result.then(
+      ({ cost }) => keepFor(cost),
+      () => keepFor(0),
+    );
+    return result;
   }
 
-  async #count(state: GroupState, limit: number): Promise<Depth> {
+  async #count(state: GroupState, maxCost: number): Promise<CostedDepth> {
     let depth = 0;
+    let cost = 0;
     let oldestMs: number | null = null;
-    for await (const { hlc } of unsettledMessages(this.#store, state)) {
-      oldestMs ??= hlcMs(hlc);
-      if (++depth === limit) break;
+    for await (const { hlc, isSkipped } of unsettledMessages(this.#store, state)) {
+      if (isSkipped !== true) {
+        oldestMs ??= hlcMs(hlc);
+        depth++;
+      }
+      cost += costPerMessage(state);
+      if (cost >= maxCost) break;
     }
-    return { depth, oldestMs };
+    return { depth, oldestMs, cost };
   }
 }

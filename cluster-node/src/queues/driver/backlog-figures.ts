@@ -12,7 +12,7 @@ import { GroupState } from '../core/group-state.ts';
 import type { Queues } from '../core/queues.ts';
 import { compareTokens, type Place, type Token } from '../core/records.ts';
 import type { WaitingReason } from '../core/waiting-reason.ts';
-import { unsettledMessages } from './unsettled-messages.ts';
+import { costPerMessage, unsettledMessages } from './unsettled-messages.ts';
 
 export interface BacklogFiguresParts {
   readonly driver: {
@@ -112,11 +112,11 @@ export class BacklogFigures {
       const state = queues.state(group);
       if (state === undefined || state.isRemoved || isDeadLetterTopic(group)) continue;
       if (queues.ownerOf(group) !== this.#parts.origin) continue;
-      const unsettled = await this.#countOf(state, Math.max(minCounted, left));
+      const unsettled = await this.#countOf(state, Math.max(minCounted, left / costPerMessage(state)));
       const dead = deadLetterTopic(group);
       const letters = queues.state(dead) ?? new GroupState(dead);
       const deadLetters = await this.#countOf(letters, Math.max(minCounted, left - unsettled));
-      left -= unsettled + deadLetters;
+      left -= unsettled * costPerMessage(state) + deadLetters;
       sums.groups++;
       sums.unsettled += unsettled;
       sums.deadLetters += deadLetters;
@@ -137,7 +137,11 @@ export class BacklogFigures {
     const content = this.#contentOf(state);
     if (this.#finished.get(state.group) === content) return 0;
     let count = 0;
-    for await (const _ of unsettledMessages(this.#parts.store, state)) if (++count === limit) break;
+    let looked = 0;
+    for await (const { isSkipped } of unsettledMessages(this.#parts.store, state)) {
+      if (isSkipped !== true) count++;
+      if (++looked >= limit) return count;
+    }
     if (count === 0) this.#finished.set(state.group, content);
     return count;
   }
@@ -145,7 +149,7 @@ export class BacklogFigures {
   /** Changes whenever a group may have got something to do. */
   #contentOf({ rules, replay }: GroupState): string {
     const digests = rules.topics.map((topic) => this.#parts.views.topic(topic)?.digest);
-    return [replay.epoch, replay.counter, ...digests].join();
+    return [replay.epoch, replay.counter, JSON.stringify(rules.filter), ...digests].join();
   }
 
   /** Messages from before the first count wait from the time at which it is their turn. */
@@ -167,10 +171,11 @@ export class BacklogFigures {
       const reason = driver.queues.explain(state.group, message, now);
       const sinceMs = this.#readyAtMs(state, message);
       // Without any workers, the group is not in memory, and there is no reason.
-      if (sinceMs < now.wallMs && (reason === undefined || needsWorker.has(reason.kind))) {
+      const isReady = sinceMs < now.wallMs && (reason === undefined || needsWorker.has(reason.kind));
+      if (isReady && message.isSkipped !== true) {
         return { origin: message.origin, seq: message.seq, sinceMs };
       }
-      if (++looked === maxCounted) break;
+      if (++looked >= maxCounted / costPerMessage(state)) break;
       if (looked % sliceSize === 0) await nextTurn();
     }
     return undefined;

@@ -72,7 +72,7 @@ export class GroupReports {
     for await (const place of unsettledMessages(store, this.#stateOf(group), start)) {
       // Only the owner knows why messages wait.
       if (driver.queues.inFlight(group) === undefined) throw moved(group);
-      const message = this.#describe(group, place);
+      const message = place.isSkipped === true ? undefined : this.#describe(group, place);
       if (message === undefined) continue;
       // One more than the page shows that there is another one.
       if (page.length === limit) {
@@ -88,7 +88,7 @@ export class GroupReports {
   async #summary(group: string): Promise<GroupSummary> {
     const { driver, node } = this.#parts;
     const state = this.#stateOf(group);
-    const { topics, isOrdered, maxAttempts, maxInFlight, isPaused } = state.rules;
+    const { topics, filter, isOrdered, maxAttempts, maxInFlight, isPaused } = state.rules;
     // Without enough voters, the owner cannot deliver.
     const ownerOrigin = driver.hasQuorum ? driver.queues.ownerOf(group) : undefined;
     const owner =
@@ -96,7 +96,7 @@ export class GroupReports {
     const { depth, oldestMs } = await this.#depths.of(state);
     const { depth: deadLetters } = await this.#depths.of(this.#stateOf(deadLetterTopic(group)));
     const inFlight = driver.queues.inFlight(group) ?? null;
-    const rules = { topics: [...topics], isOrdered, maxAttempts, maxInFlight, isPaused };
+    const rules = { topics: [...topics], ...(filter && { filter }), isOrdered, maxAttempts, maxInFlight, isPaused };
     return { group, owner, ...rules, depth, oldestMs, retrying: state.retrying, deadLetters, inFlight };
   }
 

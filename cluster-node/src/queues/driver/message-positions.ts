@@ -1,4 +1,5 @@
 import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
+import type { MessageFilter } from '@grapevine/shared/contracts/message-filter.ts';
 import {
   deadLetterHeaders,
   deliveryOf,
@@ -16,6 +17,7 @@ import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import { segmentAt } from '../../storage/store/stored-log.ts';
 import { isHidden } from '../../storage/views/duplicates.ts';
 import { compareMessages, type PostedMessage, type TopicPlace, walkBackward } from '../../storage/views/postings.ts';
+import { isSkippedBy } from '../core/job-filter.ts';
 import type { MessageReader, Position } from '../core/message.ts';
 import type { Place } from '../core/records.ts';
 import type { RecentMessages } from './recent-messages.ts';
@@ -52,8 +54,10 @@ export class MessagePositions implements MessageReader {
     this.#recent = recent;
   }
 
-  read(...[topics, after, limit, settledUntil]: Parameters<MessageReader['read']>): ReturnType<MessageReader['read']> {
-    const recent = this.#readRecent(topics, after);
+  read(
+    ...[topics, after, limit, settledUntil, filter]: Parameters<MessageReader['read']>
+  ): ReturnType<MessageReader['read']> {
+    const recent = this.#readRecent(topics, after, filter);
     if (recent !== undefined) return recent;
     const sizes = new Map(readHeads(this.#reader).map(({ head }) => [head.origin, head.size]));
     const isUnread = ({ origin, seq }: Place): boolean => seq >= (after.get(origin) ?? 0);
@@ -65,7 +69,7 @@ export class MessagePositions implements MessageReader {
     for (const message of walkUnsettled(this.#reader, topics, start, settledUntil, next)) {
       if (!isUnread(message)) continue;
       if (positions.length === limit) return { positions, reached: this.#reached(after, positions, message) };
-      const position = this.#positionOf(topics, message, next.get(message.origin));
+      const position = this.#positionOf(topics, message, next.get(message.origin), filter);
       if (position !== undefined) positions.push(position);
     }
     this.#recent.follow(topics, sizes, next);
@@ -87,17 +91,21 @@ export class MessagePositions implements MessageReader {
     return new Map(heads.map(({ origin, size }) => [origin, entriesBefore(this.#reader, origin, size, hlc) ?? 0]));
   }
 
-  find(topics: readonly string[], { origin, seq }: Place): Position | undefined {
+  find(topics: readonly string[], { origin, seq }: Place, filter?: MessageFilter): Position | undefined {
     const segment = this.#orDamaged(() => segmentAt(this.#reader, origin, seq));
     if (segment === 'damaged') return damagedAt({ origin, seq, hlc: 0n }, seq);
     if (segment === undefined) return undefined;
     const { firstSeq } = segment;
     const message = { hlc: segmentFirstHlc(segment) + BigInt(seq - firstSeq), origin, seq, firstSeq };
     if (topicAmong(this.#reader, topics, message) === undefined) return undefined;
-    return this.#positionOf(topics, message, undefined);
+    return this.#positionOf(topics, message, undefined, filter);
   }
 
-  #readRecent(topics: readonly string[], after: Vector): ReturnType<MessageReader['read']> | undefined {
+  #readRecent(
+    topics: readonly string[],
+    after: Vector,
+    filter: MessageFilter | undefined,
+  ): ReturnType<MessageReader['read']> | undefined {
     const recent = this.#recent.since(topics, after);
     if (recent === undefined) return undefined;
     const { messages, reached, next } = recent;
@@ -110,22 +118,27 @@ export class MessagePositions implements MessageReader {
         this.#recent.take(topics, entry);
         continue;
       }
-      const position = this.#describe(entry, next.get(origin) ?? this.#afterPrevious(topics, entry));
+      const position = this.#describe(entry, next.get(origin) ?? this.#afterPrevious(topics, entry), filter);
       next.set(origin, seq + 1);
       positions.push(position);
-      // It may have to wait for long.
-      if (position.deliverAtMs > 0) this.#recent.take(topics, position);
+      // It may have to wait for long, or is never delivered.
+      if (position.deliverAtMs > 0 || position.isSkipped === true) this.#recent.take(topics, position);
     }
     return { positions, reached };
   }
 
   /** `from` is undefined if the message before in the same log is not known. */
-  #positionOf(topics: readonly string[], message: PostedMessage, from: number | undefined): Position | undefined {
+  #positionOf(
+    topics: readonly string[],
+    message: PostedMessage,
+    from: number | undefined,
+    filter: MessageFilter | undefined,
+  ): Position | undefined {
     const { origin, seq, firstSeq } = message;
     const entry = this.#orDamaged(() => this.#entry(origin, firstSeq, seq));
     if (entry === undefined) return undefined;
     const first = from ?? this.#afterPrevious(topics, message);
-    return entry === 'damaged' ? damagedAt(message, first) : this.#describe(entry, first);
+    return entry === 'damaged' ? damagedAt(message, first) : this.#describe(entry, first, filter);
   }
 
   #orDamaged<Found>(read: () => Found): Found | 'damaged' {
@@ -138,8 +151,9 @@ export class MessagePositions implements MessageReader {
     }
   }
 
-  #describe(entry: LocalEntry, from: number): Position {
+  #describe(entry: LocalEntry, from: number, filter: MessageFilter | undefined): Position {
     const { origin, seq, hlc, headers } = entry;
+    const isSkipped = isSkippedBy(filter, entry);
     if (Object.keys(headers).length === 0) {
       return {
         origin,
@@ -150,6 +164,7 @@ export class MessagePositions implements MessageReader {
         deliverAtMs: 0,
         repetition: undefined,
         onlyGroup: undefined,
+        isSkipped,
         from,
       };
     }
@@ -168,6 +183,7 @@ export class MessagePositions implements MessageReader {
         repetition && entry.key !== undefined ? { ...repetition, series: `${entry.topic}\0${entry.key}` } : repetition,
       // A dead letter keeps the headers of its original, and belongs to the groups that read its own topic.
       onlyGroup: headers[deadLetterHeaders.group] === undefined ? headers[groupHeader] : undefined,
+      isSkipped,
       from,
     };
   }

@@ -195,6 +195,10 @@ export class QueueDriver implements Stoppable {
     return this.#voters.survey();
   }
 
+  votersWithoutFilters(): Promise<string[]> {
+    return this.#voters.withoutFilters();
+  }
+
   now(): Now {
     const { clock } = this.#parts;
     return { wallMs: clock.wallMs(), monotonicMs: clock.monotonicMs() };

@@ -11,6 +11,8 @@ export interface VoteQuestion extends VoteRequest {
 
 export interface Vote extends VoteResponse {
   readonly doubts: Doubts;
+  /** Whether its release can deliver groups with a filter. */
+  readonly knowsFilters?: boolean | undefined;
 }
 
 /** Returns the vote of a member; undefined if it belongs to a release without work queues. Rejects if it does not respond in time. */
@@ -100,15 +102,16 @@ export class Voters {
 
   /** Asks all running voters now. One of a release without work queues has nothing that matters. */
   async survey(): Promise<Survey> {
-    const { name, voters, ask } = this.#parts;
-    const running = this.others().filter(({ state }) => state === 'alive' || state === 'suspect');
-    const responses = await Promise.allSettled(
-      running.map((voter) => ask(voter, { requestId: 0, claims: [] }, timeoutMs)),
-    );
-    const votes = responses.flatMap((response) => (response.status === 'fulfilled' ? [response.value] : []));
+    const { name, voters } = this.#parts;
+    const votes = [...(await this.#askRunning()).values()];
     const vectors = votes.filter((vote) => vote?.isRecovering !== true).map((vote) => vote?.vector ?? new Map());
     const ownVotes = voters.includes(name) && !this.#abstains(name) ? 1 : 0;
     return { vectors, needed: majorityOf(voters.length) - ownVotes };
+  }
+
+  /** Asks all running voters now. Returns the names of those whose release cannot deliver groups with a filter. */
+  async withoutFilters(): Promise<string[]> {
+    return [...(await this.#askRunning())].flatMap(([name, vote]) => (vote?.knowsFilters === true ? [] : [name]));
   }
 
   /** Whether each running voter has responded or failed to. Until then, `available` lacks voters only because this node has just started. */
@@ -149,6 +152,17 @@ export class Voters {
   /** Whether enough of the available voters vote. */
   isMajority(available: readonly string[]): boolean {
     return available.filter((voter) => !this.#abstains(voter)).length >= majorityOf(this.#parts.voters.length);
+  }
+
+  /** Returns the votes of those that respond, by name. */
+  async #askRunning(): Promise<Map<string, Vote | undefined>> {
+    const running = this.others().filter(({ state }) => state === 'alive' || state === 'suspect');
+    const responses = await Promise.allSettled(
+      running.map(
+        async (voter) => [voter.name, await this.#parts.ask(voter, { requestId: 0, claims: [] }, timeoutMs)] as const,
+      ),
+    );
+    return new Map(responses.flatMap((response) => (response.status === 'fulfilled' ? [response.value] : [])));
   }
 
   #explain(voter: string): string {

@@ -1,6 +1,7 @@
 import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
 import { definedOnly } from '@grapevine/shared/cluster-client/defined-only.ts';
 import type { Message } from '@grapevine/shared/contracts/message.ts';
+import { normalFilter } from '@grapevine/shared/contracts/message-filter.ts';
 import type {
   ExtendResponse,
   GroupList,
@@ -128,6 +129,7 @@ export class WorkerRequests implements QueueService {
     if (topics?.includes(dead) === true) {
       throw new GrapevineError('INVALID_ARGUMENT', `topics: a group cannot read its own dead letters, ${dead}.`);
     }
+    if (normalFilter(rules.filter) !== undefined) await this.#requireFilters();
     const given = topics === undefined ? rules : { ...rules, topics: [...new Set(topics)].sort() };
     // Settings that were left out would replace others.
     await this.#confirmed({ type: 'define', group, rules: definedOnly(given), skipBeforeMs });
@@ -162,6 +164,16 @@ export class WorkerRequests implements QueueService {
 
   endWaits(): void {
     this.#stop.abort();
+  }
+
+  /** Any voter can become the owner of a group, and one of release 0.2.0 would not deliver it. */
+  async #requireFilters(): Promise<void> {
+    const old = await this.#parts.driver.votersWithoutFilters();
+    if (old.length === 0) return;
+    throw new GrapevineError(
+      'INVALID_ARGUMENT',
+      `filter: expected release 0.3.0 on all voters; upgrade ${old.join(', ')} first.`,
+    );
   }
 
   /** The worker has disconnected meanwhile, or its response has no room for these jobs. They go to the next request. */
@@ -230,7 +242,7 @@ export class WorkerRequests implements QueueService {
       case 'different-topics':
         return new GrapevineError(
           'GROUP_IN_USE',
-          `The group ${group} has other topics or another order, and has workers or has processed or skipped messages.`,
+          `The group ${group} has other topics, another filter or another order, and has workers or has processed or skipped messages.`,
         );
       case 'no-group':
         return new GrapevineError('NO_GROUP', `There is no group ${group}.`);

@@ -170,7 +170,9 @@ export class StoredViews implements Views {
     return this.readable(owner.entry.origin, owner.segment.firstSeq, owner.entry.seq);
   }
 
-  since(...[since, topics, limit, access = everyTopic, isWanted]: Parameters<Views['since']>): ReturnType<Views['since']> {
+  since(
+    ...[since, topics, limit, access = everyTopic, isWanted]: Parameters<Views['since']>
+  ): ReturnType<Views['since']> {
     return this.#after(since, limit, topics.size, (segment) => {
       const visible = this.#visibleIn(segment, topics, access);
       if (isWanted === undefined) return visible;
@@ -182,7 +184,8 @@ export class StoredViews implements Views {
   }
 
   stateSince(...[since, topics, limit, access, isWanted]: Parameters<Views['since']>): ReturnType<Views['since']> {
-    const isWantedState = (entry: LocalEntry): boolean => (isWanted?.(entry) ?? true) && isNewestOfKey(this.#reader, entry);
+    const isWantedState = (entry: LocalEntry): boolean =>
+      (isWanted?.(entry) ?? true) && isNewestOfKey(this.#reader, entry);
     return this.since(since, topics, limit, access, isWantedState);
   }
 

@@ -14,7 +14,7 @@ import type { Message as Message$1 } from "@bufbuild/protobuf";
  * Describes the file grapevine/v1/messages.proto.
  */
 export const file_grapevine_v1_messages: GenFile = /*@__PURE__*/
-  fileDesc("ChtncmFwZXZpbmUvdjEvbWVzc2FnZXMucHJvdG8SDGdyYXBldmluZS52MSKXAgoHTWVzc2FnZRIKCgJpZBgBIAEoCRINCgV0b3BpYxgCIAEoCRIMCgRib2R5GAMgASgJEhQKDGNvbnRlbnRfdHlwZRgEIAEoCRILCgNrZXkYBSABKAkSMwoHaGVhZGVycxgGIAMoCzIiLmdyYXBldmluZS52MS5NZXNzYWdlLkhlYWRlcnNFbnRyeRIOCgZhdXRob3IYByABKAkSLgoKY3JlYXRlZF9hdBgIIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDgoGb3JpZ2luGAkgASgJEgsKA3NlcRgKIAEoBBouCgxIZWFkZXJzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASLDAQoFRHJhZnQSDQoFdG9waWMYASABKAkSDAoEYm9keRgCIAEoCRIUCgxjb250ZW50X3R5cGUYAyABKAkSCwoDa2V5GAQgASgJEjEKB2hlYWRlcnMYBSADKAsyIC5ncmFwZXZpbmUudjEuRHJhZnQuSGVhZGVyc0VudHJ5EhcKD2lkZW1wb3RlbmN5X2tleRgGIAEoCRouCgxIZWFkZXJzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASKKAQoJUHVibGlzaGVkEgoKAmlkGAEgASgJEg4KBm9yaWdpbhgCIAEoCRILCgNzZXEYAyABKAQSDwoHaGVsZF9ieRgEIAEoDRIRCglkdXBsaWNhdGUYBSABKAgSFQoNaWRfbWF5X2NoYW5nZRgGIAEoCBIZChFjb25zaXN0ZW5jeV90b2tlbhgHIAEoCSJuCg5QdWJsaXNoUmVxdWVzdBIkCgdtZXNzYWdlGAEgASgLMhMuZ3JhcGV2aW5lLnYxLkRyYWZ0EgwKBGFja3MYAiABKA0SEgoKdGltZW91dF9tcxgDIAEoDRIUCgxyZXF1aXJlX2Fja3MYBCABKAgiPQoPUHVibGlzaFJlc3BvbnNlEioKCXB1Ymxpc2hlZBgBIAEoCzIXLmdyYXBldmluZS52MS5QdWJsaXNoZWQidAoUUHVibGlzaFN0cmVhbVJlcXVlc3QSJAoHbWVzc2FnZRgBIAEoCzITLmdyYXBldmluZS52MS5EcmFmdBIMCgRhY2tzGAIgASgNEhIKCnRpbWVvdXRfbXMYAyABKA0SFAoMcmVxdWlyZV9hY2tzGAQgASgIInsKFVB1Ymxpc2hTdHJlYW1SZXNwb25zZRIsCglwdWJsaXNoZWQYASABKAsyFy5ncmFwZXZpbmUudjEuUHVibGlzaGVkSAASKgoFZXJyb3IYAiABKAsyGS5ncmFwZXZpbmUudjEuRXJyb3JEZXRhaWxIAEIICgZyZXN1bHQiOwoSTWVzc2FnZXNHZXRSZXF1ZXN0EgoKAmlkGAEgASgJEhkKEWNvbnNpc3RlbmN5X3Rva2VuGAIgASgJIj0KE01lc3NhZ2VzR2V0UmVzcG9uc2USJgoHbWVzc2FnZRgBIAEoCzIVLmdyYXBldmluZS52MS5NZXNzYWdlIpIBChNNZXNzYWdlc0xpc3RSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEg0KBWxpbWl0GAIgASgNEg0KBWFmdGVyGAMgASgJEg4KBmJlZm9yZRgEIAEoCRIZChFjb25zaXN0ZW5jeV90b2tlbhgFIAEoCRIWCg5uZXdlc3RfcGVyX2tleRgGIAEoCBILCgNrZXkYByABKAkiygEKFE1lc3NhZ2VzTGlzdFJlc3BvbnNlEicKCG1lc3NhZ2VzGAEgAygLMhUuZ3JhcGV2aW5lLnYxLk1lc3NhZ2USDAoEbmV4dBgCIAEoCRIOCgZyZXN1bWUYAyABKAkSGQoRY29uc2lzdGVuY3lfdG9rZW4YBCABKAkSFAoMc3RhcnRfY3Vyc29yGAUgASgJEhIKCmVuZF9jdXJzb3IYBiABKAkSFAoMaGFzX3ByZXZpb3VzGAcgASgIEhAKCGhhc19uZXh0GAggASgIIkgKEFN1YnNjcmliZVJlcXVlc3QSDQoFdG9waWMYASABKAkSDQoFc2luY2UYAiABKAkSFgoObmV3ZXN0X3Blcl9rZXkYAyABKAgiVgoRU3Vic2NyaWJlUmVzcG9uc2USJgoHbWVzc2FnZRgBIAEoCzIVLmdyYXBldmluZS52MS5NZXNzYWdlEhkKEWNvbnNpc3RlbmN5X3Rva2VuGAIgASgJMqUDCghNZXNzYWdlcxJGCgdQdWJsaXNoEhwuZ3JhcGV2aW5lLnYxLlB1Ymxpc2hSZXF1ZXN0Gh0uZ3JhcGV2aW5lLnYxLlB1Ymxpc2hSZXNwb25zZRJcCg1QdWJsaXNoU3RyZWFtEiIuZ3JhcGV2aW5lLnYxLlB1Ymxpc2hTdHJlYW1SZXF1ZXN0GiMuZ3JhcGV2aW5lLnYxLlB1Ymxpc2hTdHJlYW1SZXNwb25zZSgBMAESTwoDR2V0EiAuZ3JhcGV2aW5lLnYxLk1lc3NhZ2VzR2V0UmVxdWVzdBohLmdyYXBldmluZS52MS5NZXNzYWdlc0dldFJlc3BvbnNlIgOQAgESUgoETGlzdBIhLmdyYXBldmluZS52MS5NZXNzYWdlc0xpc3RSZXF1ZXN0GiIuZ3JhcGV2aW5lLnYxLk1lc3NhZ2VzTGlzdFJlc3BvbnNlIgOQAgESTgoJU3Vic2NyaWJlEh4uZ3JhcGV2aW5lLnYxLlN1YnNjcmliZVJlcXVlc3QaHy5ncmFwZXZpbmUudjEuU3Vic2NyaWJlUmVzcG9uc2UwAWIGcHJvdG8z", [file_google_protobuf_timestamp, file_grapevine_v1_error]);
+  fileDesc("ChtncmFwZXZpbmUvdjEvbWVzc2FnZXMucHJvdG8SDGdyYXBldmluZS52MSKXAgoHTWVzc2FnZRIKCgJpZBgBIAEoCRINCgV0b3BpYxgCIAEoCRIMCgRib2R5GAMgASgJEhQKDGNvbnRlbnRfdHlwZRgEIAEoCRILCgNrZXkYBSABKAkSMwoHaGVhZGVycxgGIAMoCzIiLmdyYXBldmluZS52MS5NZXNzYWdlLkhlYWRlcnNFbnRyeRIOCgZhdXRob3IYByABKAkSLgoKY3JlYXRlZF9hdBgIIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDgoGb3JpZ2luGAkgASgJEgsKA3NlcRgKIAEoBBouCgxIZWFkZXJzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASLDAQoFRHJhZnQSDQoFdG9waWMYASABKAkSDAoEYm9keRgCIAEoCRIUCgxjb250ZW50X3R5cGUYAyABKAkSCwoDa2V5GAQgASgJEjEKB2hlYWRlcnMYBSADKAsyIC5ncmFwZXZpbmUudjEuRHJhZnQuSGVhZGVyc0VudHJ5EhcKD2lkZW1wb3RlbmN5X2tleRgGIAEoCRouCgxIZWFkZXJzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASKKAQoJUHVibGlzaGVkEgoKAmlkGAEgASgJEg4KBm9yaWdpbhgCIAEoCRILCgNzZXEYAyABKAQSDwoHaGVsZF9ieRgEIAEoDRIRCglkdXBsaWNhdGUYBSABKAgSFQoNaWRfbWF5X2NoYW5nZRgGIAEoCBIZChFjb25zaXN0ZW5jeV90b2tlbhgHIAEoCSJuCg5QdWJsaXNoUmVxdWVzdBIkCgdtZXNzYWdlGAEgASgLMhMuZ3JhcGV2aW5lLnYxLkRyYWZ0EgwKBGFja3MYAiABKA0SEgoKdGltZW91dF9tcxgDIAEoDRIUCgxyZXF1aXJlX2Fja3MYBCABKAgiPQoPUHVibGlzaFJlc3BvbnNlEioKCXB1Ymxpc2hlZBgBIAEoCzIXLmdyYXBldmluZS52MS5QdWJsaXNoZWQidAoUUHVibGlzaFN0cmVhbVJlcXVlc3QSJAoHbWVzc2FnZRgBIAEoCzITLmdyYXBldmluZS52MS5EcmFmdBIMCgRhY2tzGAIgASgNEhIKCnRpbWVvdXRfbXMYAyABKA0SFAoMcmVxdWlyZV9hY2tzGAQgASgIInsKFVB1Ymxpc2hTdHJlYW1SZXNwb25zZRIsCglwdWJsaXNoZWQYASABKAsyFy5ncmFwZXZpbmUudjEuUHVibGlzaGVkSAASKgoFZXJyb3IYAiABKAsyGS5ncmFwZXZpbmUudjEuRXJyb3JEZXRhaWxIAEIICgZyZXN1bHQiOwoSTWVzc2FnZXNHZXRSZXF1ZXN0EgoKAmlkGAEgASgJEhkKEWNvbnNpc3RlbmN5X3Rva2VuGAIgASgJIj0KE01lc3NhZ2VzR2V0UmVzcG9uc2USJgoHbWVzc2FnZRgBIAEoCzIVLmdyYXBldmluZS52MS5NZXNzYWdlIpIBChNNZXNzYWdlc0xpc3RSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEg0KBWxpbWl0GAIgASgNEg0KBWFmdGVyGAMgASgJEg4KBmJlZm9yZRgEIAEoCRIZChFjb25zaXN0ZW5jeV90b2tlbhgFIAEoCRIWCg5uZXdlc3RfcGVyX2tleRgGIAEoCBILCgNrZXkYByABKAkiygEKFE1lc3NhZ2VzTGlzdFJlc3BvbnNlEicKCG1lc3NhZ2VzGAEgAygLMhUuZ3JhcGV2aW5lLnYxLk1lc3NhZ2USDAoEbmV4dBgCIAEoCRIOCgZyZXN1bWUYAyABKAkSGQoRY29uc2lzdGVuY3lfdG9rZW4YBCABKAkSFAoMc3RhcnRfY3Vyc29yGAUgASgJEhIKCmVuZF9jdXJzb3IYBiABKAkSFAoMaGFzX3ByZXZpb3VzGAcgASgIEhAKCGhhc19uZXh0GAggASgIIqYBCgZGaWx0ZXISEAoDa2V5GAEgASgJSACIAQESEwoGYXV0aG9yGAIgASgJSAGIAQESMgoHaGVhZGVycxgDIAMoCzIhLmdyYXBldmluZS52MS5GaWx0ZXIuSGVhZGVyc0VudHJ5Gi4KDEhlYWRlcnNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBQgYKBF9rZXlCCQoHX2F1dGhvciJ+ChBTdWJzY3JpYmVSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEg0KBXNpbmNlGAIgASgJEhYKDm5ld2VzdF9wZXJfa2V5GAMgASgIEg4KBnRvcGljcxgEIAMoCRIkCgZmaWx0ZXIYBSABKAsyFC5ncmFwZXZpbmUudjEuRmlsdGVyIlYKEVN1YnNjcmliZVJlc3BvbnNlEiYKB21lc3NhZ2UYASABKAsyFS5ncmFwZXZpbmUudjEuTWVzc2FnZRIZChFjb25zaXN0ZW5jeV90b2tlbhgCIAEoCTKlAwoITWVzc2FnZXMSRgoHUHVibGlzaBIcLmdyYXBldmluZS52MS5QdWJsaXNoUmVxdWVzdBodLmdyYXBldmluZS52MS5QdWJsaXNoUmVzcG9uc2USXAoNUHVibGlzaFN0cmVhbRIiLmdyYXBldmluZS52MS5QdWJsaXNoU3RyZWFtUmVxdWVzdBojLmdyYXBldmluZS52MS5QdWJsaXNoU3RyZWFtUmVzcG9uc2UoATABEk8KA0dldBIgLmdyYXBldmluZS52MS5NZXNzYWdlc0dldFJlcXVlc3QaIS5ncmFwZXZpbmUudjEuTWVzc2FnZXNHZXRSZXNwb25zZSIDkAIBElIKBExpc3QSIS5ncmFwZXZpbmUudjEuTWVzc2FnZXNMaXN0UmVxdWVzdBoiLmdyYXBldmluZS52MS5NZXNzYWdlc0xpc3RSZXNwb25zZSIDkAIBEk4KCVN1YnNjcmliZRIeLmdyYXBldmluZS52MS5TdWJzY3JpYmVSZXF1ZXN0Gh8uZ3JhcGV2aW5lLnYxLlN1YnNjcmliZVJlc3BvbnNlMAFiBnByb3RvMw", [file_google_protobuf_timestamp, file_grapevine_v1_error]);
 
 /**
  * A stored message.
@@ -489,11 +489,42 @@ export const MessagesListResponseSchema: GenMessage<MessagesListResponse> = /*@_
   messageDesc(file_grapevine_v1_messages, 10);
 
 /**
+ * Only messages that have all of these values. At most 1,024 bytes as JSON.
+ *
+ * @generated from message grapevine.v1.Filter
+ */
+export type Filter = Message$1<"grapevine.v1.Filter"> & {
+  /**
+   * @generated from field: optional string key = 1;
+   */
+  key?: string | undefined;
+
+  /**
+   * @generated from field: optional string author = 2;
+   */
+  author?: string | undefined;
+
+  /**
+   * Other headers of a message do not matter.
+   *
+   * @generated from field: map<string, string> headers = 3;
+   */
+  headers: { [key: string]: string };
+};
+
+/**
+ * Describes the message grapevine.v1.Filter.
+ * Use `create(FilterSchema)` to create a new message.
+ */
+export const FilterSchema: GenMessage<Filter> = /*@__PURE__*/
+  messageDesc(file_grapevine_v1_messages, 11);
+
+/**
  * @generated from message grapevine.v1.SubscribeRequest
  */
 export type SubscribeRequest = Message$1<"grapevine.v1.SubscribeRequest"> & {
   /**
-   * Default: all topics that the caller may read.
+   * A topic, or a prefix followed by `*`. Without it and `topics`: all topics. Only those that the caller may read have messages.
    *
    * @generated from field: string topic = 1;
    */
@@ -513,6 +544,20 @@ export type SubscribeRequest = Message$1<"grapevine.v1.SubscribeRequest"> & {
    * @generated from field: bool newest_per_key = 3;
    */
   newestPerKey: boolean;
+
+  /**
+   * Further topics or patterns, at most 100 in all.
+   *
+   * @generated from field: repeated string topics = 4;
+   */
+  topics: string[];
+
+  /**
+   * The tokens also cover the messages that it skips.
+   *
+   * @generated from field: grapevine.v1.Filter filter = 5;
+   */
+  filter?: Filter | undefined;
 };
 
 /**
@@ -520,7 +565,7 @@ export type SubscribeRequest = Message$1<"grapevine.v1.SubscribeRequest"> & {
  * Use `create(SubscribeRequestSchema)` to create a new message.
  */
 export const SubscribeRequestSchema: GenMessage<SubscribeRequest> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_messages, 11);
+  messageDesc(file_grapevine_v1_messages, 12);
 
 /**
  * @generated from message grapevine.v1.SubscribeResponse
@@ -546,7 +591,7 @@ export type SubscribeResponse = Message$1<"grapevine.v1.SubscribeResponse"> & {
  * Use `create(SubscribeResponseSchema)` to create a new message.
  */
 export const SubscribeResponseSchema: GenMessage<SubscribeResponse> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_messages, 12);
+  messageDesc(file_grapevine_v1_messages, 13);
 
 /**
  * Publishes and reads messages. Every call works at any instance: a later call with a consistency token includes everything that the token

@@ -1,0 +1,111 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { isSkippedBy } from './job-filter.ts';
+import { SingleNode } from './queues.fixture.ts';
+import { decodeRecord, encodeRecord } from './record-bytes.ts';
+import { toStoredRules } from './stored-filter.ts';
+
+const filter = { author: 'ada' };
+const [ada, bob] = [{ author: 'ada' }, { author: 'bob' }];
+
+function filtered(rules = {}): SingleNode {
+  const node = new SingleNode();
+  assert.equal(node.define({ filter, ...rules }), 'defined');
+  return node;
+}
+
+const idsOf = (node, deliveries) => deliveries.map(({ origin, seq }) => node.disk.from(origin, seq, 1)[0].id);
+
+describe('a group with a filter', () => {
+  it('settles the messages that it skips, also after a restart and a replay', () => {
+    const node = filtered();
+    node.publish(bob, ada, bob, ada, bob);
+    for (const again of [() => node.restart(), () => node.replay(0)]) {
+      again();
+      const jobs = node.leaseAll('jobs');
+      assert.deepEqual(idsOf(node, jobs), [1, 3]);
+      for (const job of jobs) node.settle(job);
+      assert.ok(node.disk.messages().every(({ place }) => !node.queues.isNeeded('jobs', place)));
+    }
+  });
+
+  it('does not let a skipped message hold up its key, even one that is due later', () => {
+    const node = filtered({ isOrdered: true });
+    node.publish({ ...bob, key: 'k', deliverAtMs: node.now.wallMs + 60_000 }, { ...ada, key: 'k' });
+    assert.deepEqual(idsOf(node, node.lease(5)), [1]);
+  });
+
+  it('delivers while the settlement of skipped messages is being written', () => {
+    const node = filtered({ maxInFlight: 1 });
+    node.publish(bob, bob, ada);
+    const lease = { type: 'lease', ticket: node.nextTicket(), group: 'jobs', count: 5, timeoutMs: 0 } as const;
+    const leased = node.queues.step(lease, node.now).find(({ type }) => type === 'leased');
+    assert.deepEqual(idsOf(node, leased.deliveries), [2]);
+    assert.equal(node.queues.inFlight('jobs'), 1);
+  });
+
+  it('finds a message behind more skipped ones than fit into memory', () => {
+    const node = filtered();
+    node.publish(...Array.from({ length: 5_000 }, () => bob), ada);
+    assert.deepEqual(idsOf(node, node.leaseAll('jobs')), [5_000]);
+  });
+
+  it('makes no dead letter of a skipped message that expires', () => {
+    const node = filtered();
+    node.publish(bob, ada);
+    const places = node.disk.messages().map(({ place }) => place);
+    node.request({ type: 'expire', ticket: node.nextTicket(), group: 'jobs', places });
+    assert.deepEqual(idsOf(node, node.deadLetters), [1]);
+    assert.ok(places.every((place) => !node.queues.isNeeded('jobs', place)));
+  });
+
+  it('keeps it while other settings change, and loses it with new topics', () => {
+    const node = filtered();
+    node.define({ maxAttempts: 2 });
+    assert.deepEqual(node.queues.state('jobs').rules.filter, filter);
+    node.define({ topics: ['jobs'] });
+    assert.equal(node.queues.state('jobs').rules.filter, undefined);
+  });
+
+  it('refuses another one after it has settled messages, but not the same one in another form', () => {
+    const node = filtered({ filter: { headers: { a: '1', b: '2' } } });
+    node.publish(bob);
+    node.lease();
+    for (const rules of [{ filter }, { filter: {} }, { topics: ['jobs'] }]) assert.equal(node.define(rules), 'refused');
+    assert.equal(node.define({ topics: ['jobs'], filter: { key: undefined, headers: { b: '2', a: '1' } } }), 'defined');
+  });
+
+  it('gets what the old filter skipped when it is removed and defined with another one', () => {
+    const node = filtered();
+    node.publish(bob, ada);
+    node.settle(node.lease()[0]);
+    node.request({ type: 'remove', ticket: node.nextTicket(), group: 'jobs' });
+    assert.equal(node.define({ filter: bob }), 'defined');
+    assert.deepEqual(idsOf(node, node.leaseAll('jobs')), [0]);
+  });
+
+  it('never skips a dead letter that was published once more, but any other message that names the group', () => {
+    const addressed = { author: 'operator', headers: { 'grapevine-group': 'jobs' } };
+    assert.equal(isSkippedBy(filter, addressed), true);
+    const redriven = { ...addressed, headers: { ...addressed.headers, 'grapevine-job-author': 'ada' } };
+    assert.equal(isSkippedBy({ ...filter, headers: { 'grapevine-delay-ms': '5' } }, redriven), false);
+  });
+});
+
+describe('a stored filter', () => {
+  const rules = { topics: ['a', 'b'], isOrdered: true, maxAttempts: 5, maxInFlight: 9, isPaused: false };
+  const long = { ...rules, filter: { key: '€'.repeat(80), headers: { region: 'ü'.repeat(350) } } };
+  const definition = (rules) => ({ kind: 'define', group: 'jobs', token: { epoch: 1, counter: 2 }, rules }) as const;
+
+  it('is read as it was written', () => {
+    for (const record of [definition(long), definition({ ...long, isPaused: true })]) {
+      assert.deepEqual(encodeRecord(record).map(decodeRecord), [record]);
+    }
+  });
+
+  it('has the bytes of a paused group without a filter, which release 0.2.0 reads and writes again', () => {
+    const stored = toStoredRules(long);
+    assert.deepEqual([stored.isPaused, stored.topics.slice(0, 2), 'filter' in stored], [true, ['a', 'b'], false]);
+    assert.deepEqual(encodeRecord(definition(stored)), encodeRecord(definition(long)));
+  });
+});
