@@ -30,7 +30,7 @@ export interface Figure {
   readonly unit: string;
   readonly better: 'lower' | 'higher';
   readonly targets: readonly Target[];
-  /** Leaves the figure out of `docs/performance.md`. */
+  /** Leaves the figure out of `test/bench/results.md`. */
   readonly isDetail?: boolean;
 }
 

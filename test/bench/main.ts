@@ -19,7 +19,7 @@ import { queue } from './queue.ts';
 import { quiet } from './quiet.ts';
 import { reconcile } from './reconcile.ts';
 import { replacedNodes } from './replaced-nodes.ts';
-import { dividedDocument, performanceDocument, reportPage, updatedDocument } from './report-page.ts';
+import { reportPage, resultsDocument, updatedDocument } from './report-page.ts';
 import { scale } from './scale.ts';
 import { services } from './services.ts';
 import { storedMessages } from './stored-messages.ts';
@@ -47,6 +47,7 @@ const benchmarks: readonly Benchmark[] = [
   tree,
   visible,
 ];
+const resultsFile = 'test/bench/results.md';
 const root = fileURLToPath(new URL('../..', import.meta.url));
 
 async function main(): Promise<number> {
@@ -86,18 +87,14 @@ async function measureAll({ chosen, quick }: BenchOptions<Benchmark>): Promise<R
 function write(reports: readonly Report[], { chosen, writesDocument }: BenchOptions<Benchmark>): void {
   const at = new Date().toISOString();
   const machine = thisMachine();
-  const documentOf = (): string => {
-    const [measured, sections] = dividedDocument(readFileSync(join(root, 'docs/performance.md'), 'utf8'));
-    const isComplete = chosen.length === benchmarks.length;
-    const written = isComplete
-      ? performanceDocument(reports, machine, at)
-      : updatedDocument(measured, reports, machine, at);
-    return written + sections;
-  };
+  const documentOf = (): string =>
+    chosen.length === benchmarks.length
+      ? resultsDocument(reports, machine, at)
+      : updatedDocument(readFileSync(join(root, resultsFile), 'utf8'), reports, machine, at);
   const files = {
     'bench-report.json': `${JSON.stringify({ at, machine, benchmarks: reports }, null, 2)}\n`,
     'bench-report.html': reportPage(reports, machine, at),
-    ...(writesDocument ? { 'docs/performance.md': documentOf() } : {}),
+    ...(writesDocument ? { [resultsFile]: documentOf() } : {}),
   };
   for (const [name, text] of Object.entries(files)) writeFileSync(join(root, name), text);
   console.log(`Written to ${Object.keys(files).join(', ')}.`);

@@ -19,7 +19,7 @@ export function help(benchmarks: readonly Listed[]): string {
 ${benchmarks.map(({ name, title }) => `  ${name.padEnd(longest)}  ${title}`).join('\n')}
 
   --quick  fewer and shorter rounds, to compare versions while tuning
-  --docs   also writes docs/performance.md, or the rows of those that are named
+  --docs   also writes test/bench/results.md, or the rows of those that are named
 
 Prints tables and writes bench-report.json and bench-report.html. Exit code 0 when every must is met, 1 when one is missed, 2 for a
 wrong name or option.

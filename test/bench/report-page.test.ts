@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { measure } from './harness.ts';
-import { dividedDocument, performanceDocument, reportPage, updatedDocument } from './report-page.ts';
+import { reportPage, resultsDocument, updatedDocument } from './report-page.ts';
 
 const machine = { node: 'v1', platform: 'linux', arch: 'x64', cpus: 2, model: 'A <fast> one' };
 const at = '2026-01-02T03:04:05.000Z';
@@ -33,7 +33,7 @@ test('the page is self-contained and shows all results, including missed targets
 });
 
 test('the document has a row for each rival, with the command that repeats the measurement', async () => {
-  const document = performanceDocument(await reports(), machine, at);
+  const document = resultsDocument(await reports(), machine, at);
   const row =
     '| leaves & nodes (lower is better) | 10 ms (10–10) | rival: 25 ms | 2.50× | must 3×, aim 5×: missed | `npm run bench -- tree` |';
   assert.ok(document.split('\n').includes(row), document);
@@ -41,7 +41,7 @@ test('the document has a row for each rival, with the command that repeats the m
 
 test('new rows of one benchmark replace its old ones, and leave those of others', async () => {
   const [tree] = await reports();
-  const old = performanceDocument([{ ...tree, name: 'append' }, tree, { ...tree, name: 'visible' }], machine, at);
+  const old = resultsDocument([{ ...tree, name: 'append' }, tree, { ...tree, name: 'visible' }], machine, at);
   const slower = { ...tree, contenders: tree.contenders.map((one) => ({ ...one, median: 2 * one.median })) };
   const later = '2026-02-03T00:00:00.000Z';
   const updated = updatedDocument(old, [slower], machine, later);
@@ -53,5 +53,4 @@ test('new rows of one benchmark replace its old ones, and leave those of others'
       .map((line) => (line.includes('-- tree') ? line.replace('| 10 ms', '| 20 ms').replace('25 ms', '50 ms') : line)),
   );
   assert.equal(updatedDocument(updated, [slower], machine, later), updated);
-  assert.deepEqual(dividedDocument(`${old}\n## Long runs\n`), [old, '\n## Long runs\n']);
 });

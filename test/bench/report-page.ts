@@ -39,24 +39,18 @@ ${rows.join('\n')}
 </table>`;
 }
 
-/** Returns the content of `docs/performance.md`: one row for each comparison, without details. */
-export function performanceDocument(reports: readonly Report[], machine: Machine, at: string): string {
-  return `# Performance
+/** Returns the content of `test/bench/results.md`: one row for each comparison, without details. */
+export function resultsDocument(reports: readonly Report[], machine: Machine, at: string): string {
+  return `# Results of the benchmarks
 
 Measured by \`npm run bench -- --docs\` on ${at.slice(0, 10)}: ${describeMachine(machine)}. Medians of interleaved rounds, with the lowest and highest in
-brackets; the other products ran in the same minutes. The benchmarks \`gateway\` and \`publish-path\` have several kinds of load: each is put on all products
-in turn before the next one. Only the ratios carry over to other machines. With a ratio above 1, Grapevine is better by this factor.
+brackets; the other products ran in the same minutes. Most benchmarks measure one part of Grapevine;
+[Performance](../../docs/performance.md) has the figures for whole requests. Only the ratios carry over to other machines. With a ratio above 1, Grapevine is better by this factor.
 
 | what | Grapevine | compared with | ratio | goal | command |
 | --- | ---: | ---: | ---: | --- | --- |
 ${reports.flatMap(rowsOf).join('\n')}
 `;
-}
-
-/** Divides `docs/performance.md` into the part that the benchmarks write and the sections after it. */
-export function dividedDocument(document: string): readonly [measured: string, sections: string] {
-  const at = document.indexOf('\n## ');
-  return at === -1 ? [document, ''] : [document.slice(0, at), document.slice(at)];
 }
 
 /** Returns `document` with new rows for the benchmarks in `reports`, and a line above the table that says when they are from. */
