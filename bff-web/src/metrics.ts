@@ -44,13 +44,26 @@ export class WebMetrics {
     this.#lookUps.inc({ outcome });
   }
 
+  showSockets(count: () => { readonly sockets: number; readonly subscriptions: number }): void {
+    this.#show('grapevine_web_sockets', 'Open WebSockets.', () => count().sockets);
+    this.#show(
+      'grapevine_web_socket_subscriptions',
+      'Open subscriptions of all WebSockets.',
+      () => count().subscriptions,
+    );
+  }
+
   showCacheSize(bytes: () => number): void {
+    this.#show('grapevine_kept_answers_bytes', 'Approximate memory of cached responses.', bytes);
+  }
+
+  #show(name: string, help: string, value: () => number): void {
     new Gauge({
-      name: 'grapevine_kept_answers_bytes',
-      help: 'Approximate memory of cached responses.',
+      name,
+      help,
       registers: [this.#registry],
       collect() {
-        this.set(bytes());
+        this.set(value());
       },
     });
   }

@@ -50,8 +50,8 @@ export async function startWebServer(options: WebServerOptions, name: string): P
   const streams: OpenStreams = new Set();
   const yoga = createGraphQLServer({ ...options, persisted, streams, metrics, reportFor });
   const server = createBffServer(webRouter(options, yoga), logger, options.tls);
-  const subscriptions = { yoga, persisted, reportFor, slowReaderMs: config.slowReaderMs };
-  const sockets = new WebSockets({ subscriptions, verifier, clock, logger, config });
+  const sockets = new WebSockets({ ...config, yoga, persisted, reportFor, verifier, clock });
+  metrics.showSockets(() => sockets.count());
   sockets.take(server);
   const listening = await listen(server, {
     name,

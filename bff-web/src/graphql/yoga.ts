@@ -1,13 +1,13 @@
 import type { TopicChanges } from '@grapevine/shared/cluster-client/topic-changes.ts';
 import type { BffWebConfig } from '@grapevine/shared/config/schema.ts';
-import { subscribe } from 'graphql';
-import { createYoga, type Plugin, type YogaServerInstance } from 'graphql-yoga';
+import { createYoga, type YogaServerInstance } from 'graphql-yoga';
 import { useHttpParams } from '../http/http-params.ts';
 import { type OpenStreams, useHttpResults } from '../http/http-results.ts';
 import { useOperationChecks } from '../limits/operation-checks.ts';
 import { type PersistedOperations, usePersistedOperations } from '../limits/persisted-operations.ts';
 import type { WebMetrics } from '../metrics.ts';
 import { schema } from '../schema/schema.ts';
+import { useSharedResults } from '../subscriptions/shared-results.ts';
 import { useCompiledQueries } from './compiled-queries.ts';
 import { useDocuments } from './documents.ts';
 import { contextOf, type GraphContext, type GraphSources, type Transport } from './graph-context.ts';
@@ -42,7 +42,7 @@ export function createGraphQLServer(parts: YogaParts): Yoga {
       useOperationChecks(config.maxCost, metrics),
       useResponseCache(new ResponseCache(parts.changes), metrics),
       useCompiledQueries(),
-      useSubscriptions(parts),
+      useSharedResults(parts),
       useHttpResults(parts.reportFor, parts.streams, config.slowReaderMs),
     ],
     // Our plugins read bodies, cache documents and convert errors. The gateway handles CORS, and the router serves pages.
@@ -57,14 +57,4 @@ export function createGraphQLServer(parts: YogaParts): Yoga {
     // Yoga's health check cannot be turned off, and takes every URL with this ending. No URL ends with a space.
     healthCheckEndpoint: ' ',
   });
-}
-
-/** Runs subscriptions by graphql-js, and without the request's deadline: that applies only to the first byte of the response. */
-function useSubscriptions(sources: GraphSources): Plugin<GraphContext> {
-  return {
-    onSubscribe({ context, extendContext, setSubscribeFn }) {
-      extendContext(contextOf({ ...context, caller: { ...context.caller, deadlineMs: undefined } }, sources));
-      setSubscribeFn(subscribe);
-    },
-  };
 }

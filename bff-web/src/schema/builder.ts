@@ -19,6 +19,8 @@ export interface FieldRules {
    * field may set it only if its scope is `messages:read`, because cached responses are shared by callers that may read the same topics.
    */
   readonly standsWithTopics?: boolean;
+  /** Whether a mutation may be sent over a WebSocket, where the gateway's limits for requests do not apply. */
+  readonly overSocket?: boolean;
 }
 
 export const builder = new SchemaBuilder<{

@@ -351,6 +351,14 @@ const bffWeb = z
       .describe(
         'Whether only documents in persistedOperationsFile and those of the client library are executed. All others are rejected with OPERATION_NOT_ALLOWED.',
       ),
+    maxSubscriptionsPerSocket: z
+      .int()
+      .min(100)
+      .max(10_000)
+      .default(100)
+      .describe(
+        'Maximum subscriptions of one WebSocket; further ones get BAD_REQUEST. Each takes a few KB. The client library needs 100.',
+      ),
     slowReaderMs,
   })
   .prefault({});

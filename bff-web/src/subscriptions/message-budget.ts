@@ -1,0 +1,27 @@
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+
+/**
+ * Messages that a client may send in a burst, and per second on average. The gateway counts a WebSocket as one request, so its messages are
+ * limited here. A page opens only a few subscriptions.
+ */
+const messageBurst = 200;
+export const messagesPerSecond = 20;
+
+/** A token bucket for the messages of one client. */
+export class MessageBudget {
+  readonly #clock: Clock;
+  #left = messageBurst;
+  #countedMs: number;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+    this.#countedMs = clock.monotonicMs();
+  }
+
+  take(): boolean {
+    const nowMs = this.#clock.monotonicMs();
+    this.#left = Math.min(messageBurst, this.#left + ((nowMs - this.#countedMs) * messagesPerSecond) / 1_000) - 1;
+    this.#countedMs = nowMs;
+    return this.#left >= 0;
+  }
+}

@@ -1,0 +1,57 @@
+import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
+import { GrapevineError, toGrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { type ExecutionResult, GraphQLError, getOperationAST } from 'graphql';
+import type { SubscribePayload } from 'graphql-ws';
+import type { GraphQLParams } from 'graphql-yoga';
+import type { Transport } from '../graphql/graph-context.ts';
+import { graphQLErrorOf } from '../graphql/graphql-errors.ts';
+import type { Yoga } from '../graphql/yoga.ts';
+import { type PlannedOperation, rootFieldsOf, rulesOf } from '../limits/operation-cost.ts';
+import type { PersistedOperations } from '../limits/persisted-operations.ts';
+
+export interface OperationParts {
+  readonly yoga: Yoga;
+  readonly persisted: PersistedOperations;
+}
+
+/** Starts an operation of a WebSocket with Yoga's schema, context and plugins. Never rejects: errors are returned as a result. */
+export async function startOperation(
+  { yoga, persisted }: OperationParts,
+  payload: SubscribePayload,
+  caller: Caller,
+): Promise<ExecutionResult | AsyncIterable<ExecutionResult>> {
+  const transport: Transport = {
+    caller,
+    consistency: undefined,
+    reportCost: ignore,
+    reportToken: ignore,
+    hasStreams: true,
+  };
+  try {
+    const params = persisted.resolve(payload as GraphQLParams);
+    const { schema, parse, validate, contextFactory, execute, subscribe } = yoga.getEnveloped({ transport, params });
+    const document = parse(params.query);
+    const errors = validate(schema, document);
+    if (errors.length > 0) return { errors };
+    const operationName = params.operationName || undefined;
+    const operation = getOperationAST(document, operationName);
+    const isSubscription = operation == null || operation.operation === 'subscription';
+    if (!isSubscription) requireOverSocket({ schema, document, operation, variables: {} });
+    const contextValue = await contextFactory();
+    const args = { schema, document, operationName, variableValues: params.variables, contextValue };
+    return await (isSubscription ? subscribe(args) : execute(args));
+  } catch (error) {
+    return { errors: [error instanceof GraphQLError ? error : graphQLErrorOf(toGrapevineError(error))] };
+  }
+}
+
+/** The gateway's limits for requests do not see what a WebSocket carries, so queries and most mutations must not use one. */
+function requireOverSocket(planned: PlannedOperation): void {
+  const fields = rootFieldsOf(planned);
+  if (fields.length > 0 && fields.every((field) => rulesOf(field).overSocket === true)) return;
+  const message = `Send this ${planned.operation.operation} as an HTTP request; the WebSocket does not support it.`;
+  throw new GrapevineError('BAD_REQUEST', message);
+}
+
+/** Cost and consistency token are reported only in headers of HTTP responses. */
+function ignore(): void {}

@@ -1,0 +1,223 @@
+import type { Socket } from 'node:net';
+import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import { type ExecutionResult, type GraphQLError, locatedError } from 'graphql';
+import {
+  CloseCode,
+  GRAPHQL_TRANSPORT_WS_PROTOCOL,
+  type Message,
+  MessageType,
+  parseMessage,
+  type SubscribePayload,
+} from 'graphql-ws';
+import { isAsyncIterable } from 'graphql-yoga';
+import type { WebSocket } from 'ws';
+import { graphQLErrorOf, presentErrors, type ReportFor } from '../graphql/graphql-errors.ts';
+import { MessageBudget, messagesPerSecond } from './message-budget.ts';
+import type { EncodedResult } from './shared-results.ts';
+import { type OperationParts, startOperation } from './socket-operations.ts';
+import { SocketWriter } from './socket-writer.ts';
+import { type Subscriber, type SubscriberResults, subscriberResults } from './subscriber-results.ts';
+
+export interface SessionParts extends OperationParts {
+  readonly reportFor: ReportFor;
+  readonly clock: Clock;
+  readonly slowReaderMs: number;
+  /** Concurrent operations of one WebSocket. */
+  readonly maxSubscriptionsPerSocket: number;
+}
+
+/** Time for the first message of a client, in milliseconds. */
+const initTimeoutMs = 10_000;
+
+/** Why a connection is closed, with code and reason. */
+const violations = {
+  otherProtocol: [CloseCode.SubprotocolNotAcceptable, 'Subprotocol not acceptable'],
+  invalidMessage: [CloseCode.BadRequest, 'Invalid message received'],
+  noInit: [CloseCode.ConnectionInitialisationTimeout, 'Connection initialisation timeout'],
+  secondInit: [CloseCode.TooManyInitialisationRequests, 'Too many initialisation requests'],
+  beforeInit: [CloseCode.Unauthorized, 'Unauthorized'],
+  idInUse: [CloseCode.SubscriberAlreadyExists, 'Subscriber for this id already exists'],
+  // "Try again later": clients reconnect.
+  flooding: [1013, `Expected ${messagesPerSecond} messages a second.`],
+} as const;
+type Violation = keyof typeof violations;
+
+interface Operation {
+  /** The id that the client has chosen. */
+  readonly id: string;
+  readonly ended: AbortController;
+  /** Those of a subscription that has started. */
+  results: SubscriberResults | undefined;
+}
+
+/**
+ * The server's side of `graphql-transport-ws` on one WebSocket (PROTOCOL.md of graphql-ws). The library's own server would encode every
+ * result again for each subscriber.
+ */
+export class SocketSession {
+  readonly #socket: WebSocket;
+  readonly #writer: SocketWriter;
+  readonly #caller: Caller;
+  readonly #parts: SessionParts;
+  readonly #subscriber: Subscriber;
+  readonly #budget: MessageBudget;
+  readonly #operations = new Map<string, Operation>();
+  /** Undefined once the client has sent `connection_init`. */
+  #initTimer: NodeJS.Timeout | undefined;
+
+  constructor(socket: WebSocket, connection: Socket, caller: Caller, parts: SessionParts) {
+    this.#socket = socket;
+    this.#writer = new SocketWriter(socket, connection);
+    this.#caller = caller;
+    this.#parts = parts;
+    this.#budget = new MessageBudget(parts.clock);
+    this.#subscriber = {
+      present: (result) =>
+        result.errors === undefined ? result : presentErrors(result, parts.reportFor(caller.requestId)),
+      readTimeoutMs: parts.slowReaderMs,
+      cut: () => socket.terminate(),
+    };
+    this.#initTimer = setTimeout(() => this.#close('noInit'), initTimeoutMs);
+    socket.on('message', (data) => this.#receive(String(data)));
+    socket.on('close', () => {
+      clearTimeout(this.#initTimer);
+      for (const id of this.#operations.keys()) this.#end(id);
+    });
+    if (socket.protocol !== GRAPHQL_TRANSPORT_WS_PROTOCOL) this.#close('otherProtocol');
+  }
+
+  get openOperations(): number {
+    return this.#operations.size;
+  }
+
+  #receive(text: string): void {
+    const socket = this.#socket;
+    if (socket.readyState !== socket.OPEN) return;
+    const violation = this.#budget.take() ? this.#handle(messageIn(text)) : 'flooding';
+    if (violation !== undefined) this.#close(violation);
+  }
+
+  #handle(message: Message | undefined): Violation | undefined {
+    const isAcknowledged = this.#initTimer === undefined;
+    switch (message?.type) {
+      case MessageType.ConnectionInit:
+        if (isAcknowledged) return 'secondInit';
+        clearTimeout(this.#initTimer);
+        this.#initTimer = undefined;
+        this.#send({ type: MessageType.ConnectionAck });
+        return undefined;
+      case MessageType.Subscribe:
+        if (!isAcknowledged) return 'beforeInit';
+        if (this.#operations.has(message.id)) return 'idInUse';
+        void this.#start(message.id, message.payload);
+        return undefined;
+      case MessageType.Complete:
+        this.#end(message.id);
+        return undefined;
+      case MessageType.Ping:
+        this.#send({ type: MessageType.Pong });
+        return undefined;
+      case MessageType.Pong:
+        return undefined;
+      default:
+        return 'invalidMessage';
+    }
+  }
+
+  #close(violation: Violation): void {
+    const [code, reason] = violations[violation];
+    this.#socket.close(code, reason);
+  }
+
+  async #start(id: string, payload: SubscribePayload): Promise<void> {
+    const operation: Operation = { id, ended: new AbortController(), results: undefined };
+    this.#operations.set(id, operation);
+    const max = this.#parts.maxSubscriptionsPerSocket;
+    const outcome =
+      this.#operations.size > max
+        ? { errors: [graphQLErrorOf(tooMany(max))] }
+        : await startOperation(this.#parts, payload, { ...this.#caller, signal: operation.ended.signal });
+    if (isAsyncIterable(outcome)) void this.#stream(operation, subscriberResults(outcome, this.#subscriber));
+    // Only errors of fields have a path. Others mean that nothing was executed.
+    else if (outcome.errors?.every(({ path }) => path === undefined)) this.#fail(operation, outcome.errors);
+    else this.#respond(operation, outcome);
+  }
+
+  #respond(operation: Operation, result: ExecutionResult): void {
+    if (this.#isOpen(operation)) void this.#sendResult(operation, this.#subscriber.present(result));
+    this.#finish(operation, { id: operation.id, type: MessageType.Complete });
+  }
+
+  /** The next event is read only when the client can take it. */
+  async #stream(operation: Operation, results: SubscriberResults): Promise<void> {
+    if (!this.#isOpen(operation)) return void results.return();
+    operation.results = results;
+    try {
+      for await (const result of results) {
+        if (!this.#isOpen(operation)) return;
+        const drained = this.#sendResult(operation, result);
+        if (drained !== undefined) await drained;
+      }
+      this.#finish(operation, { id: operation.id, type: MessageType.Complete });
+    } catch (error) {
+      this.#fail(operation, [locatedError(error, undefined)]);
+    }
+  }
+
+  #sendResult({ id }: Operation, result: EncodedResult): Promise<void> | undefined {
+    const payload = result.stringify?.() ?? JSON.stringify(result);
+    return this.#writer.send(`{"id":${JSON.stringify(id)},"type":"next","payload":${payload}}`);
+  }
+
+  #fail(operation: Operation, errors: readonly GraphQLError[]): void {
+    if (!this.#isOpen(operation)) return;
+    const payload = this.#subscriber.present({ errors }).errors?.map((error) => error.toJSON()) ?? [];
+    this.#finish(operation, { id: operation.id, type: MessageType.Error, payload });
+  }
+
+  #finish(operation: Operation, last: Message): void {
+    if (!this.#isOpen(operation)) return;
+    this.#end(operation.id);
+    this.#send(last);
+  }
+
+  /** A client may use the id of an operation again as soon as it has ended it. */
+  #isOpen(operation: Operation): boolean {
+    return this.#operations.get(operation.id) === operation;
+  }
+
+  #end(id: string): void {
+    const operation = this.#operations.get(id);
+    this.#operations.delete(id);
+    operation?.ended.abort(ended);
+    void operation?.results?.return();
+  }
+
+  /** While the client reads nothing, its messages are not read either: their responses would pile up. */
+  #send(message: Message): void {
+    const drained = this.#writer.send(JSON.stringify(message));
+    if (drained === undefined) return;
+    this.#socket.pause();
+    void drained.then(() => this.#socket.resume());
+  }
+}
+
+/** One reason for all: creating an error takes longer than ending a subscription. */
+const ended = new DOMException('The operation has ended.', 'AbortError');
+
+function messageIn(text: string): Message | undefined {
+  try {
+    return parseMessage(text);
+  } catch {
+    return undefined;
+  }
+}
+
+function tooMany(max: number): GrapevineError {
+  return new GrapevineError(
+    'BAD_REQUEST',
+    `Expected at most ${max} subscriptions over one WebSocket; end one, or open another WebSocket.`,
+  );
+}
