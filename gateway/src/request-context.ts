@@ -6,6 +6,7 @@ import type { Identity } from '@grapevine/shared/identity/identity.ts';
 import type { ApiKey } from './auth/credentials.ts';
 import type { Credential, StreamWatch, WatchedStream } from './auth/stream-watch.ts';
 import type { CacheVerdict } from './cache/cache-status.ts';
+import type { LoadLimits } from './limits/load-limits.ts';
 import type { Route } from './routes/route.ts';
 import type { UpstreamResponse } from './upstreams/upstream-response.ts';
 
@@ -32,6 +33,9 @@ export class RequestContext {
   streams: StreamWatch | undefined = undefined;
   /** The API key that proved `identity`, if there was one. */
   apiKey: ApiKey | undefined = undefined;
+  /** The limits that have admitted the request, and whether they count it as a stream. */
+  load: LoadLimits | undefined = undefined;
+  countsAsStream = false;
   /** Largest body that this request may have. */
   maxBodyBytes = 0;
   /** Charges the caller's rate limit with the cost that the upstream reported. */
@@ -74,6 +78,8 @@ export class RequestContext {
   /** Marks the response as a stream, or the request as a long poll, that `endStream` ends. The caller's credential is checked until it has ended. */
   beginStream(endStream: WatchedStream['endStream']): void {
     this.endStream = endStream;
+    if (this.finished) return;
+    this.load?.countAsStream(this);
     if (this.isStopping) setImmediate(endStream);
     const { credential, identity, streams } = this;
     if (credential === undefined || identity === undefined || streams === undefined) return;

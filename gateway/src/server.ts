@@ -255,7 +255,9 @@ async function openGeneration(
     const credentials = await dependencies.openCredentials(auth);
     const tokens = new TokenVerifier(credentials, auth, clock);
     const apiKeys = new ApiKeyVerifier(credentials, clock);
-    return { credentials, tokens, apiKeys, streams: new StreamWatch(tokens, apiKeys) };
+    const streams = new StreamWatch(tokens, apiKeys, clock);
+    credentials.onChange(() => streams.checkAll());
+    return { credentials, tokens, apiKeys, streams };
   };
   const { credentials, tokens, apiKeys, streams } = await resources.use(
     shared.authentications.acquire(JSON.stringify(auth), openAuthentication),

@@ -30,7 +30,12 @@ function holdAnswers(): () => void {
   return resolve;
 }
 
-async function load(): Promise<{ inFlight: number; shed: Record<string, number>; loopDelayMs: number }> {
+async function load(): Promise<{
+  inFlight: number;
+  streams: number;
+  shed: Record<string, number>;
+  loopDelayMs: number;
+}> {
   const limits = (await (await fetch(`${gateway.adminUrl}/limits`)).json()) as { load: never };
   return limits.load;
 }
@@ -52,11 +57,41 @@ test('behind a slow upstream, excess requests are rejected immediately, and oper
   assert.equal((await fetch(`${gateway.adminUrl}/healthz`)).status, 200);
   const { inFlight, shed } = await load();
   assert.equal(inFlight, 11);
-  assert.deepEqual(shed, { 'in-flight': 2, route: 0, 'loop-delay': 0 });
+  assert.deepEqual(shed, { 'in-flight': 2, streams: 0, route: 0, 'loop-delay': 0 });
   release();
   for (const response of await Promise.all(waiting)) assert.equal(response.status, 200);
   assert.equal(gateway.web.started(), 11);
   await until('all have left', async () => (await load()).inFlight === 0, patientMs);
+  assert.equal((await gateway.fetch('/web/x')).status, 200);
+});
+
+test('streams have a limit of their own, and leave room for requests', async () => {
+  gateway = await startRunningGateway({
+    load: { maxInFlight: 2, maxStreams: 4, maxLoopDelayMs: 60_000 },
+    upstreamMaxInFlight: 2,
+  });
+  gateway.web.respondWith(({ url }, response) => {
+    if (url === '/web/events') response.writeHead(200, { 'content-type': 'text/event-stream' }).write('data: 1\n\n');
+    else response.end('{}');
+  });
+  const events = { headers: { accept: 'text/event-stream' } };
+  const open: Response[] = [];
+  for (let count = 0; count < 4; count++) open.push(await gateway.fetch('/web/events', events));
+  assert.deepEqual(
+    open.map(({ status }) => status),
+    [200, 200, 200, 200],
+  );
+  assert.equal((await gateway.fetch('/web/x')).status, 200);
+  const refused = await gateway.fetch('/web/events', events);
+  assert.equal(refused.status, 503);
+  assert.match(await refused.text(), /maxStreams.*OVERLOADED|OVERLOADED.*maxStreams/);
+  // Streams that could not be recognized by their requests are limited too.
+  open.push(await gateway.fetch('/web/events'), await gateway.fetch('/web/events'));
+  assert.equal(await code(await gateway.fetch('/web/events')), '503 OVERLOADED');
+  const { inFlight, streams } = await load();
+  assert.deepEqual({ inFlight, streams }, { inFlight: 2, streams: 4 });
+  for (const { body } of open) await body?.cancel();
+  await until('all have left', async () => (await load()).streams + (await load()).inFlight === 0, patientMs);
   assert.equal((await gateway.fetch('/web/x')).status, 200);
 });
 

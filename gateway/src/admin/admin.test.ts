@@ -76,9 +76,11 @@ test('limits show the rates, how many keys they count, and the load', async () =
   assert.ok(loopDelayMs >= 0);
   assert.deepEqual(rest, {
     maxInFlight: 8_192,
+    maxStreams: 16_000,
     maxLoopDelayMs: 60_000,
     inFlight: 0,
-    shed: { 'in-flight': 0, route: 0, 'loop-delay': 0 },
+    streams: 0,
+    shed: { 'in-flight': 0, streams: 0, route: 0, 'loop-delay': 0 },
   });
   assert.deepEqual(limits, {
     countedIn: 'memory',

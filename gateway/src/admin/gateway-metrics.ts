@@ -140,11 +140,16 @@ export function exposeLimits(registry: Registry, rates: () => readonly RateStatu
   });
 }
 
-/** Exposes the numbers of rejected requests and connections. */
+/** Exposes the numbers of open streams, and of rejected requests and connections. */
 export function exposeLoad(registry: Registry, load: () => LoadStatus, refusedConnections: () => number): void {
+  exposeGauge(registry, {
+    name: 'grapevine_gateway_streams',
+    help: 'Open WebSockets, event streams, streaming calls and long polls, which gateway.load.maxStreams limits.',
+    samples: () => [[{}, load().streams]],
+  });
   exposeCounter(registry, {
     name: 'grapevine_gateway_shed_total',
-    help: 'Requests rejected because of overload: too many open requests, in total or on their route, or a late event loop.',
+    help: 'Requests rejected because of overload: too many open requests, in total or on their route, too many streams, or a late event loop.',
     labelNames: ['reason'],
     samples: () => samplesBy('reason', load().shed),
   });

@@ -34,6 +34,7 @@ export class JwksUrl implements TokenKeys, Stoppable {
   readonly #options: JwksUrlOptions;
   readonly #stop = new AbortController();
   readonly #timer: NodeJS.Timeout;
+  readonly #listeners: (() => void)[] = [];
   #keys: KeySet = new Map();
   #text = '';
   #version = 0;
@@ -65,6 +66,10 @@ export class JwksUrl implements TokenKeys, Stoppable {
 
   find(id: string): PinnedKey | undefined | Promise<PinnedKey | undefined> {
     return this.#keys.get(id) ?? this.#findAfterFetch(id);
+  }
+
+  onChange(listener: () => void): void {
+    this.#listeners.push(listener);
   }
 
   /** Fetches the keys now, or waits for the fetch in progress. Never throws. */
@@ -106,6 +111,7 @@ export class JwksUrl implements TokenKeys, Stoppable {
       this.#text = text;
       this.#version++;
       logger.info({ url, keys: this.#keys.size }, 'the token keys of the issuer have changed');
+      for (const listener of this.#listeners) listener();
     } catch (error) {
       if (this.#stop.signal.aborted) return;
       this.#isStale = true;

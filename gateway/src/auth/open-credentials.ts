@@ -16,6 +16,8 @@ export type StaleSources = Readonly<Record<string, boolean>>;
 export interface OpenCredentials extends Credentials, Stoppable {
   /** Checks all sources now. */
   reload(): Promise<void>;
+  /** Calls `listener` after every change of keys or revocations. */
+  onChange(listener: () => void): void;
   staleSources(): StaleSources;
 }
 
@@ -48,6 +50,9 @@ export async function openCredentials(
     },
     reload: async () => {
       await Promise.all([jwksFile.reload(), jwksUrl?.refresh(), apiKeys?.reload(), revocations?.reload()]);
+    },
+    onChange: (listener) => {
+      for (const source of [jwksFile, jwksUrl, apiKeys, revocations]) source?.onChange(listener);
     },
     staleSources: () => ({
       jwksFile: jwksFile.isStale,

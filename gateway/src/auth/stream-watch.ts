@@ -1,8 +1,9 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Identity } from '@grapevine/shared/identity/identity.ts';
 import { includesScope } from '@grapevine/shared/identity/scopes.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { ApiKeyVerifier } from './api-keys.ts';
-import type { TokenVerifier } from './token-verifier.ts';
+import type { TokenVerifier, VerifiedToken } from './token-verifier.ts';
 
 /** What a caller sends to authenticate. */
 export type Credential = { readonly token: string } | { readonly apiKey: string };
@@ -16,52 +17,89 @@ export interface WatchedStream {
   readonly endStream: (refusal?: GrapevineError) => void;
 }
 
-/** Milliseconds between two checks of all streams. A stream can outlive its credential by this much. */
-const checkIntervalMs = 1_000;
+/** What the last check of a stream has found. */
+interface LastCheck {
+  token: VerifiedToken | undefined;
+  /** Wall-clock time of the next check, unless the credentials change before. */
+  dueMs: number;
+}
+
+/** Milliseconds between two looks at the clock, which can be set at any time. A stream can outlive its expiry by this much. */
+const tickMs = 1_000;
 /** `UNAVAILABLE`: the key that verified the token was removed, while those of an issuer cannot be fetched. */
 const rejections: ReadonlySet<string> = new Set(['UNAUTHENTICATED', 'REVOKED', 'UNAVAILABLE']);
 
 /**
  * Ends streams, long polls and WebSockets when their caller's credential becomes invalid (it expired, was revoked, or its key was
- * removed) or loses a scope. Other requests are short, so checking them once is enough.
+ * removed) or loses a scope. A stream is checked when it begins, when its credential expires, and by `checkAll`.
  */
 export class StreamWatch {
   readonly #tokens: TokenVerifier;
   readonly #apiKeys: ApiKeyVerifier;
-  readonly #open = new Set<WatchedStream>();
+  readonly #clock: Clock;
+  readonly #open = new Map<WatchedStream, LastCheck>();
+  /** No stream is due earlier. */
+  #firstDueMs = Infinity;
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(tokens: TokenVerifier, apiKeys: ApiKeyVerifier) {
+  constructor(tokens: TokenVerifier, apiKeys: ApiKeyVerifier, clock: Clock) {
     this.#tokens = tokens;
     this.#apiKeys = apiKeys;
+    this.#clock = clock;
   }
 
-  /** Watches `stream` until the returned function is called. */
+  /** Watches `stream` until it is ended, or the returned function is called. */
   watch(stream: WatchedStream): () => void {
-    this.#open.add(stream);
-    this.#timer ??= setInterval(() => void this.#checkAll(), checkIntervalMs).unref();
-    return () => {
-      this.#open.delete(stream);
-      if (this.#open.size > 0) return;
+    const last = { token: undefined, dueMs: Infinity };
+    this.#open.set(stream, last);
+    this.#timer ??= setInterval(() => this.#checkDue(), tickMs).unref();
+    // The credentials may have changed since the request was authenticated.
+    void this.#check(stream, last);
+    return () => void this.#open.delete(stream);
+  }
+
+  /** Must be called after keys or revocations have changed. */
+  checkAll(): void {
+    for (const [stream, last] of this.#open) void this.#check(stream, last);
+  }
+
+  #checkDue(): void {
+    if (this.#open.size === 0) {
       clearInterval(this.#timer);
       this.#timer = undefined;
-    };
-  }
-
-  async #checkAll(): Promise<void> {
-    await Promise.all(Array.from(this.#open, (stream) => this.#check(stream)));
-  }
-
-  /** Only a rejection makes a credential invalid; after an unexpected error, it stays valid. */
-  async #check({ credential, identity, endStream }: WatchedStream): Promise<void> {
-    try {
-      const current =
-        'apiKey' in credential
-          ? this.#apiKeys.verify(credential.apiKey).identity
-          : await this.#tokens.verify(credential.token);
-      if (!identity.scopes.every((scope) => includesScope(current.scopes, scope))) endStream();
-    } catch (error) {
-      if (error instanceof GrapevineError && rejections.has(error.code)) endStream(error);
     }
+    const nowMs = this.#clock.wallMs();
+    if (nowMs < this.#firstDueMs) return;
+    this.#firstDueMs = Infinity;
+    for (const [stream, last] of this.#open) {
+      if (last.dueMs <= nowMs) void this.#check(stream, last);
+      else this.#firstDueMs = Math.min(this.#firstDueMs, last.dueMs);
+    }
+  }
+
+  /** Only a rejection makes a credential invalid; after an unexpected error, the next tick checks it again. */
+  async #check(stream: WatchedStream, last: LastCheck): Promise<void> {
+    try {
+      const { identity, expiresMs } = await this.#verify(stream.credential, last);
+      last.dueMs = expiresMs;
+      if (!stream.identity.scopes.every((scope) => includesScope(identity.scopes, scope))) this.#end(stream);
+    } catch (error) {
+      last.dueMs = 0;
+      if (error instanceof GrapevineError && rejections.has(error.code)) this.#end(stream, error);
+    }
+    this.#firstDueMs = Math.min(this.#firstDueMs, last.dueMs);
+  }
+
+  /** There may be more streams than the verifier caches tokens, and a revocation must not wait for thousands of signatures. */
+  async #verify(credential: Credential, last: LastCheck): Promise<Pick<VerifiedToken, 'identity' | 'expiresMs'>> {
+    if ('apiKey' in credential) return this.#apiKeys.verify(credential.apiKey);
+    if (last.token === undefined || !this.#tokens.isStillValid(last.token)) {
+      last.token = await this.#tokens.inspect(credential.token);
+    }
+    return last.token;
+  }
+
+  #end(stream: WatchedStream, refusal?: GrapevineError): void {
+    if (this.#open.delete(stream)) stream.endStream(refusal);
   }
 }

@@ -64,6 +64,10 @@ export class JwksFile implements TokenKeys, Stoppable {
     return this.#file.value.get(id);
   }
 
+  onChange(listener: () => void): void {
+    this.#file.onChange(listener);
+  }
+
   /** Checks the file now. */
   reload(): Promise<void> {
     return this.#file.reload();

@@ -22,12 +22,14 @@ export interface TokenRules {
   readonly claims?: ClaimsConfig;
 }
 
-interface VerifiedToken {
+export interface VerifiedToken {
   readonly identity: Identity;
   /** `jti`, which identifies this token in the revocation list. */
   readonly tokenId: string | undefined;
   /** First wall-clock millisecond at which the token is no longer valid, including clock skew. */
   readonly expiresMs: number;
+  /** Version of the keys when its check began. */
+  readonly keysVersion: number;
 }
 
 /**
@@ -68,52 +70,50 @@ export class TokenVerifier {
   readonly #clock: Clock;
   /** Absent if the cache is turned off. */
   readonly #verified: LRUCache<string, VerifiedToken> | undefined;
-  /** Version of the keys that verified the tokens in `#verified`. */
-  #keysVersion: number;
 
   constructor(credentials: Pick<Credentials, 'tokenKeys' | 'revocations'>, rules: TokenRules, clock: Clock) {
     this.#credentials = credentials;
     this.#rules = rules;
     this.#clock = clock;
     this.#verified = rules.cacheEntries === 0 ? undefined : new LRUCache({ max: rules.cacheEntries });
-    this.#keysVersion = credentials.tokenKeys.version;
   }
 
   /** Returns the identity of a token that was verified before and is still valid. */
   lookUp(token: string): Identity | undefined {
-    this.#forgetOldKeys();
-    const key = cacheKeyOf(token);
-    const known = this.#verified?.get(key);
-    if (known === undefined) return undefined;
-    if (this.#clock.wallMs() < known.expiresMs && !this.#isRevoked(known)) return known.identity;
-    this.#verified?.delete(key);
-    return undefined;
+    return this.#cached(token)?.identity;
   }
 
   /** Returns the identity that `token` proves. Throws `UNAUTHENTICATED` saying what is wrong with it, or `REVOKED`. */
   async verify(token: string): Promise<Identity> {
-    const known = this.lookUp(token);
+    return (await this.inspect(token)).identity;
+  }
+
+  /** Like `verify`, but also returns what `isStillValid` needs. */
+  async inspect(token: string): Promise<VerifiedToken> {
+    const known = this.#cached(token);
     if (known !== undefined) return known;
-    const version = this.#credentials.tokenKeys.version;
     const fresh = await this.#check(token);
-    // If the keys changed during the check, the key that was used may be gone. Fetching a new key is such a change too.
-    if (version === this.#credentials.tokenKeys.version) this.#verified?.set(cacheKeyOf(token), fresh);
-    return fresh.identity;
+    this.#verified?.set(cacheKeyOf(token), fresh);
+    return fresh;
   }
 
-  #isRevoked({ tokenId, identity: { subject } }: VerifiedToken): boolean {
-    return this.#credentials.revocations.covers({ tokenId, subject });
+  /** False after any change of the keys, because the one that was used may be gone. Fetching a new key is such a change too. */
+  isStillValid({ identity: { subject }, tokenId, expiresMs, keysVersion }: VerifiedToken): boolean {
+    const { tokenKeys, revocations } = this.#credentials;
+    return (
+      keysVersion === tokenKeys.version && this.#clock.wallMs() < expiresMs && !revocations.covers({ tokenId, subject })
+    );
   }
 
-  #forgetOldKeys(): void {
-    if (this.#keysVersion === this.#credentials.tokenKeys.version) return;
-    this.#keysVersion = this.#credentials.tokenKeys.version;
-    this.#verified?.clear();
+  #cached(token: string): VerifiedToken | undefined {
+    const known = this.#verified?.get(cacheKeyOf(token));
+    return known !== undefined && this.isStillValid(known) ? known : undefined;
   }
 
   async #check(token: string): Promise<VerifiedToken> {
     if (token.length > maxTokenLength) throw invalidToken(`it has ${token.length} characters, expected at most 12,288`);
     if (!tokenPattern.test(token)) throw invalidToken('it contains characters that are not allowed in tokens');
+    const keysVersion = this.#credentials.tokenKeys.version;
     const claims = await this.#verifiedClaims(token);
     const parsed = timesSchema.safeParse(claims);
     if (!parsed.success) throw invalidToken('its jti must be a string');
@@ -130,6 +130,7 @@ export class TokenVerifier {
       identity: { subject, scopes },
       tokenId,
       expiresMs: (exp + this.#rules.clockSkewSeconds) * 1_000,
+      keysVersion,
     };
   }
 

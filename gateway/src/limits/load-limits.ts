@@ -3,18 +3,21 @@ import type { Route } from '../routes/route.ts';
 import { LoopDelay } from './loop-delay.ts';
 
 export interface LoadOptions {
-  /** Open requests and streams in this process. */
+  /** Open requests in this process. */
   readonly maxInFlight: number;
+  /** Open WebSockets, event streams, streaming calls and long polls in this process. */
+  readonly maxStreams: number;
   /** Longest delay of the event loop, in milliseconds. */
   readonly maxLoopDelayMs: number;
 }
 
 /** Which limit was reached. */
-export type ShedReason = 'in-flight' | 'route' | 'loop-delay';
+export type ShedReason = 'in-flight' | 'streams' | 'route' | 'loop-delay';
 
 /** The load as the admin listener shows it. */
 export interface LoadStatus extends LoadOptions {
   readonly inFlight: number;
+  readonly streams: number;
   readonly loopDelayMs: number;
   /** Rejected requests. */
   readonly shed: Readonly<Record<ShedReason, number>>;
@@ -32,8 +35,9 @@ export class LoadLimits {
   readonly #delay = new LoopDelay();
   /** By name, because a new configuration creates new routes while requests of the old ones are still open. */
   readonly #byRoute = new Map<string, number>();
-  readonly #shed: Record<ShedReason, number> = { 'in-flight': 0, route: 0, 'loop-delay': 0 };
+  readonly #shed: Record<ShedReason, number> = { 'in-flight': 0, streams: 0, route: 0, 'loop-delay': 0 };
   #inFlight = 0;
+  #streams = 0;
 
   constructor(options: LoadOptions) {
     this.#options = options;
@@ -43,9 +47,9 @@ export class LoadLimits {
    * Returns why the request must be rejected. If it returns undefined, the request is admitted, and `leave` must be
    * called when it has finished.
    */
-  enter(context: RequestContext): ShedReason | undefined {
+  enter(context: RequestContext, asksForStream: boolean): ShedReason | undefined {
     const { route } = context;
-    const reason = this.#reason(context);
+    const reason = this.#reason(context, asksForStream);
     if (reason !== undefined) {
       this.#shed[reason]++;
       return reason;
@@ -55,26 +59,36 @@ export class LoadLimits {
     return undefined;
   }
 
-  leave({ route }: RequestContext): void {
+  /** Counts an admitted request as a stream from now on. A stream above `maxStreams` keeps its place among the requests. */
+  countAsStream(context: RequestContext): void {
+    if (context.countsAsStream || this.#streams >= this.#options.maxStreams) return;
+    context.countsAsStream = true;
     this.#inFlight--;
+    this.#streams++;
+  }
+
+  leave({ route, countsAsStream }: RequestContext): void {
+    if (countsAsStream) this.#streams--;
+    else this.#inFlight--;
     if (route !== undefined) this.#count(route, -1);
   }
 
   status(): LoadStatus {
     const loopDelayMs = Math.round(this.#delay.ms);
-    return { ...this.#options, inFlight: this.#inFlight, loopDelayMs, shed: { ...this.#shed } };
+    return { ...this.#options, inFlight: this.#inFlight, streams: this.#streams, loopDelayMs, shed: { ...this.#shed } };
   }
 
   stop(): void {
     this.#delay.stop();
   }
 
-  #reason(context: RequestContext): ShedReason | undefined {
-    const { maxInFlight, maxLoopDelayMs } = this.#options;
+  #reason(context: RequestContext, asksForStream: boolean): ShedReason | undefined {
+    const { maxInFlight, maxStreams, maxLoopDelayMs } = this.#options;
     const { route } = context;
     if (this.#inFlight >= maxInFlight) {
       if (!isPriority(context) || this.#inFlight >= Math.ceil(maxInFlight * priorityShare)) return 'in-flight';
     }
+    if (asksForStream && this.#streams >= maxStreams && !isPriority(context)) return 'streams';
     const mostOnRoute = route?.config.maxInFlight;
     if (route !== undefined && mostOnRoute !== undefined && this.#openOn(route) >= mostOnRoute) return 'route';
     return this.#delay.ms > maxLoopDelayMs && !isPriority(context) ? 'loop-delay' : undefined;

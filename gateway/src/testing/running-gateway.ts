@@ -145,7 +145,13 @@ async function credentialsOf(publicKey: KeyObject): Promise<OpenCredentials> {
   ];
   const tokenKeys = fixedTokenKeys(await parseKeySet(JSON.stringify({ keys }), 'the test'));
   const nothing = async (): Promise<void> => {};
-  const lasting = { name: 'credentials of the tests', reload: nothing, staleSources: () => ({}), stop: nothing };
+  const lasting = {
+    name: 'credentials of the tests',
+    reload: nothing,
+    onChange: nothing,
+    staleSources: () => ({}),
+    stop: nothing,
+  };
   return { tokenKeys, apiKeys: new Map(), revocations: noRevocations, ...lasting };
 }
 

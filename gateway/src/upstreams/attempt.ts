@@ -22,8 +22,10 @@ export interface AttemptOwner {
   readonly idleTimeouts: IdleTimeouts;
   /** Whether its host can be reached. */
   readonly host: HostWatch;
+  /** The attempt has become a stream, which may stay open for any time. */
+  onStream(): void;
   /** The connection is free again, or closed. */
-  onFinished(): void;
+  onFinished(wasStream: boolean): void;
 }
 
 /** The parts of a request that its attempts need. */
@@ -72,6 +74,7 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
   #reader: ResponseReader | undefined = undefined;
   #complete = false;
   #isFinished = false;
+  #countsAsStream = false;
   #unsubscribeFromHost: (() => void) | undefined = undefined;
 
   /** `idleTimeoutMs`: longest time without any data. */
@@ -86,6 +89,7 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
     this.#idleTimeoutMs = idleTimeoutMs;
     this.timeoutTicks = IdleTimeouts.timeoutTicks(idleTimeoutMs);
     owner.idleTimeouts.add(this);
+    if (request.isLongPoll) this.#countAsStream();
     if (request.body instanceof StreamedBody) {
       request.body.onProgress(() => this.#recordActivity());
       request.body.once('error', (error) => this.#abort(error));
@@ -122,6 +126,7 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
       // A stream of events or messages may be idle for any time, and its head must not wait for the first one.
       if (isEventStream(headers) || hasRpcMessages(headers)) {
         this.#owner.idleTimeouts.delete(this);
+        this.#countAsStream();
         this.#unsubscribeFromHost = this.#owner.host.whenVanished(() => this.onQuiet());
       }
       queueMicrotask(() => this.#startStreaming());
@@ -133,6 +138,7 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
   /** The attempt lasts until the connection closes. */
   upgraded(headers: ReceivedHeaders, socket: Duplex): void {
     this.#owner.idleTimeouts.delete(this);
+    this.#countAsStream();
     this.#isStreaming = true;
     this.#unsubscribeFromHost = this.#owner.host.whenVanished(() => socket.destroy());
     socket.once('close', () => this.#finish());
@@ -208,6 +214,12 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
     );
   }
 
+  #countAsStream(): void {
+    if (this.#countsAsStream || this.#isFinished) return;
+    this.#countsAsStream = true;
+    this.#owner.onStream();
+  }
+
   /** The upstream has sent something. */
   #recordReceived(): void {
     this.#owner.host.heard();
@@ -250,7 +262,7 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
     this.#isFinished = true;
     this.#owner.idleTimeouts.delete(this);
     this.#unsubscribeFromHost?.();
-    this.#owner.onFinished();
+    this.#owner.onFinished(this.#countsAsStream);
   }
 }
 

@@ -89,7 +89,12 @@ export class HealthCheck {
 
   async #probe(): Promise<'passed' | 'failed' | 'timeout'> {
     const { path, timeoutMs } = this.#options;
-    const owner = { idleTimeouts: this.#idleTimeouts, host: this.#instance.host, onFinished: () => {} };
+    const owner = {
+      idleTimeouts: this.#idleTimeouts,
+      host: this.#instance.host,
+      onStream: () => {},
+      onFinished: () => {},
+    };
     const attempt = new Attempt(owner, probeRequest, timeoutMs);
     this.#attempt = attempt;
     const headers = ['user-agent', 'grapevine-gateway', identityHeader, this.#ports.signIdentity()];

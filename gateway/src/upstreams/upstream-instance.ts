@@ -30,7 +30,7 @@ import type { UpstreamResponse } from './upstream-response.ts';
 export interface InstanceOptions {
   /** Longest time to open a connection, in milliseconds. */
   readonly connectMs: number;
-  /** Most open requests and streams. Above it, clients get 503. */
+  /** Most open requests, without streams. Above it, clients get 503. */
   readonly maxInFlight: number;
   /** Whether health checks use HTTP/2, because requests do. */
   readonly speaksHttp2: boolean;
@@ -90,6 +90,8 @@ export class UpstreamInstance implements AttemptOwner {
   readonly #latency = new Latency();
   readonly #ejection: Breaker;
   #inFlight = 0;
+  /** How many of `#inFlight` are streams or long polls. */
+  #streams = 0;
   /** Undefined until it is retired. */
   #onUnused: (() => void) | undefined;
 
@@ -138,7 +140,7 @@ export class UpstreamInstance implements AttemptOwner {
 
   /** Whether it may get another request, regardless of its breaker. */
   get hasCapacity(): boolean {
-    return this.#inFlight < this.#options.maxInFlight;
+    return this.#inFlight - this.#streams < this.#options.maxInFlight;
   }
 
   /**
@@ -164,7 +166,12 @@ export class UpstreamInstance implements AttemptOwner {
     if (!this.#breaker.admits) this.#breaker.refuse();
   }
 
-  onFinished(): void {
+  onStream(): void {
+    this.#streams++;
+  }
+
+  onFinished(wasStream: boolean): void {
+    if (wasStream) this.#streams--;
     this.#inFlight--;
     this.#closeWhenUnused();
   }

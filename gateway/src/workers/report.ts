@@ -90,11 +90,14 @@ export function mergeCaches(reports: readonly CacheStatus[]): CacheStatus {
 export function mergeLoad(reports: readonly LoadStatus[]): LoadStatus {
   return reports.reduce((a, b) => ({
     maxInFlight: a.maxInFlight,
+    maxStreams: a.maxStreams,
     maxLoopDelayMs: a.maxLoopDelayMs,
     inFlight: a.inFlight + b.inFlight,
+    streams: a.streams + b.streams,
     loopDelayMs: Math.max(a.loopDelayMs, b.loopDelayMs),
     shed: {
       'in-flight': a.shed['in-flight'] + b.shed['in-flight'],
+      streams: a.shed.streams + b.shed.streams,
       route: a.shed.route + b.shed.route,
       'loop-delay': a.shed['loop-delay'] + b.shed['loop-delay'],
     },

@@ -317,7 +317,15 @@ export const gateway = z
           .max(1_000_000)
           .default(8_192)
           .describe(
-            'Maximum concurrent requests and streams in each process; further ones get 503. Operators may exceed it by 10 %. Higher: more memory, longer waits for all.',
+            'Maximum concurrent requests in each process, without streams; further ones get 503. Operators may exceed it by 10 %. Higher: more memory, longer waits for all.',
+          ),
+        maxStreams: z
+          .int()
+          .min(1)
+          .max(1_000_000)
+          .default(16_000)
+          .describe(
+            'Maximum open WebSockets, event streams, streaming calls and long polls in each process; further ones get 503. Each takes up to two file descriptors. Keep it below maxConnections, to leave room for requests.',
           ),
         maxLoopDelayMs: z
           .int()
@@ -381,7 +389,7 @@ export const gateway = z
       .max(60_000)
       .default(4_096)
       .describe(
-        'Maximum concurrent requests and streams at one upstream instance; further ones get 503. Each takes two sockets.',
+        'Maximum concurrent requests at one upstream instance, without streams; further ones get 503. Each takes two sockets.',
       ),
     drainMs: z.int().min(0).max(60_000).default(5_000).describe('Time for open requests to finish after SIGTERM.'),
   })
