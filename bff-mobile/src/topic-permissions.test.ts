@@ -35,7 +35,15 @@ const queries = {
   '/topics': ['?after=team'],
   '/topics/{topic}/messages': ['?before=end', '?limit=1'],
   '/topics/{topic}/state': ['?before=end', '?limit=1'],
-  '/sync': [`?topics=${encodeURIComponent(secret.topic)}`, '?limit=1', '?wait=1&topics=team-b/none'],
+  '/sync': [
+    `?topics=${encodeURIComponent(secret.topic)}`,
+    '?limit=1',
+    '?wait=1&topics=team-b/none',
+    '?topics=*',
+    '?topics=team-*&newestPerKey=true',
+    '?topics=team-b/*,team-a/*',
+    `?filter=${encodeURIComponent(JSON.stringify({ key: secret.key, headers: secret.headers }))}`,
+  ],
 };
 
 test('no read returns anything of a topic that the caller may not read', async () => {

@@ -46,9 +46,36 @@ describe('sync', () => {
     assert.deepEqual(items.map(({ body }) => body).sort(), ['1', '3']);
   });
 
+  test('returns each message of overlapping patterns and names once', async () => {
+    const { items } = await sync({ topics: 'odd/*,odd/1,o*,even/*' });
+    assert.deepEqual(items.map(({ body }) => body).sort(), ['1', '3']);
+  });
+
+  test('a filter skips messages without using up the limit, and the token covers them', async () => {
+    const { token: since } = await sync({ limit: '100' });
+    for (const region of ['us', 'us', 'eu', 'us']) await mobile.publish('orders/1', region, { headers: { region } });
+    const filter = JSON.stringify({ headers: { region: 'eu' } });
+    const first = await sync({ since, topics: 'orders/*', filter, limit: '2' });
+    assert.deepEqual([first.items.map(({ body }) => body), first.more], [['eu'], false]);
+    assert.deepEqual((await sync({ since: first.token })).items, []);
+  });
+
+  test('with wait, only a message that passes pattern and filter ends the wait', async () => {
+    const { token: since } = await sync({ limit: '100' });
+    const waiting = sync({ since, wait: '25', topics: 'rooms/*', filter: '{"key":"k"}' });
+    await mobile.publish('rooms/1', 'no key');
+    await mobile.publish('halls/1', 'other topic', { key: 'k' });
+    await mobile.publish('rooms/2', 'wanted', { key: 'k' });
+    assert.deepEqual(
+      (await waiting).items.map(({ body }) => body),
+      ['wanted'],
+    );
+  });
+
   test('rejects invalid parameters', async () => {
+    const filters = ['{', 'null', '{"body":"x"}', '{"key":1}'].map((filter) => ({ filter }));
     const queries = [{ topics: 'a b' }, { topics: '' }, { topics: 'x,'.repeat(1_500) }, { since: '' }, { limit: '-1' }];
-    for (const query of [...queries, { since: 'A'.repeat(8_193) }]) {
+    for (const query of [...queries, ...filters, { topics: 'a*b' }, { since: 'A'.repeat(8_193) }]) {
       const response = await mobile.call(`/sync?${new URLSearchParams(query)}`);
       assert.equal(response.status, 400, JSON.stringify(query).slice(0, 50));
     }

@@ -2,7 +2,9 @@ import { expected } from '@grapevine/shared/contracts/expected.ts';
 import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
 import { hashSchema, tokenSchema } from '@grapevine/shared/contracts/identifiers.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
-import { topicNameSchema } from '@grapevine/shared/contracts/topic-name.ts';
+import { jsonParameter } from '@grapevine/shared/contracts/query-parameters.ts';
+import { namedTopics, parseSelection, selectionLimits, syncQueryOf } from '@grapevine/shared/contracts/selection.ts';
+import { topicPatternSchema } from '@grapevine/shared/contracts/topic-pattern.ts';
 import { wholeNumber } from '@grapevine/shared/contracts/whole-number.ts';
 import { z } from 'zod';
 import { clientTokenSchema, requiredConsistency, tokenParameter } from '../contract/consistency-header.ts';
@@ -12,8 +14,6 @@ import { ifNoneMatch, limitSchema } from '../contract/requests.ts';
 import { content, endpoint } from '../endpoint.ts';
 import { pollDelta } from '../long-poll.ts';
 
-/** Longest list of topics in one sync, in characters. Encoded in a node's URL it can be three times as long, within the same 16 KiB. */
-const maxTopicsLength = 2_000;
 /** Longest `wait` of a sync in seconds. Proxies, including the gateway, abort requests without a response after 30 s. */
 const maxWaitSeconds = 25;
 
@@ -21,11 +21,18 @@ const syncQuerySchema = z.strictObject({
   since: clientTokenSchema.optional().describe('The token of the last sync. Default: start with the oldest messages.'),
   topics: z
     .string()
-    .max(maxTopicsLength)
+    .max(selectionLimits.topicsLength)
     .transform((list) => list.split(','))
-    .pipe(z.array(topicNameSchema))
+    .pipe(z.array(topicPatternSchema))
     .optional()
-    .describe('Topic names, separated by commas. Default: all topics.'),
+    .describe(
+      'Topic names, or prefixes followed by `*`, separated by commas. Default: all topics. Only those that the caller may read have messages.',
+    ),
+  filter: jsonParameter
+    .optional()
+    .describe(
+      'Only messages that have all of these values, as JSON: `{"key":"…","author":"…","headers":{"name":"…"}}`. The token also covers the others. It does not apply to erasures.',
+    ),
   newestPerKey: z
     .enum(['true', 'false'], expected('true or false'))
     .optional()
@@ -68,17 +75,24 @@ export const syncEndpoints = [
       'Grapevine-Consistency',
     ),
     errors: [...readErrors, 'INVALID_CURSOR', 'NOT_YET'],
-    async handle({ request, caller, query: { wait, since, newestPerKey, topics = [], ...query } }, ports) {
+    async handle({ request, caller, query: { wait, since, newestPerKey, topics = ['*'], filter, ...query } }, ports) {
+      const selection = parseSelection(topics, filter);
       const required = requiredConsistency(request);
       const read = (from: string | undefined, consistency: string | undefined) =>
         ports.cluster.call(caller, 'sync', {
           ...query,
-          topics,
+          ...syncQueryOf(selection),
           newestPerKey: newestPerKey === 'true',
           since: from,
           consistency,
         });
-      const poll = { since, required, topics, waitMs: wait * 1_000, signal: caller.signal };
+      const poll = {
+        since,
+        required,
+        topics: namedTopics(selection) ?? [],
+        waitMs: wait * 1_000,
+        signal: caller.signal,
+      };
       const { items, erased, token, more } = await (wait === 0 ? read(since, required) : pollDelta(ports, poll, read));
       const body = { items: items.map(messageView), erased: erased?.map(({ id }) => id), token, more };
       return { headers: { [consistencyHeader]: token }, body };

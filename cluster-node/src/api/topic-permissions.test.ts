@@ -25,7 +25,15 @@ const reads = () => ({
   '/v1/topics/:topic': [''],
   '/v1/topics/:topic/messages': ['', '?direction=backward'],
   '/v1/topics/:topic/state': ['', '?key=apollo'],
-  '/v1/sync': ['', '?newestPerKey=true', '?erasures=true', `?topics=${encodeURIComponent(secret.topic)}`],
+  '/v1/sync': [
+    '',
+    '?newestPerKey=true',
+    '?erasures=true',
+    `?topics=${encodeURIComponent(secret.topic)}`,
+    '?topics=team-*',
+    '?topics=team-b/*,team-a/*&newestPerKey=true',
+    `?filter=${encodeURIComponent(JSON.stringify({ key: secret.key }))}`,
+  ],
 });
 /** Routes for servers, which require access to all topics. */
 const forServers = ['/v1/changes', '/v1/segments'];
