@@ -28,11 +28,16 @@ export function timeRequests(seconds: Histogram, clock: Clock): RequestHandler {
   };
 }
 
-export function observeStreams(registry: Registry, { messages, changes, segments }: Streams): void {
+export function observeStreams(registry: Registry, { messages, changes, segments, relay }: Streams): void {
   const { gauge } = scrapedMetrics(registry);
   gauge('grapevine_node_streams', 'Open event streams.', () => messages.size);
   gauge('grapevine_node_change_followers', 'Connected readers of the feed of topic changes.', () => changes.size);
   gauge('grapevine_node_segment_streams', 'Open streams of segments to other nodes.', () => segments.size);
+  gauge(
+    'grapevine_node_presence_lists',
+    'Lists of BFFs that the node relays for signals and presence.',
+    () => relay.size,
+  );
 }
 
 function routeOf(request: Request): string {

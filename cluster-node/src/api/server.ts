@@ -12,6 +12,7 @@ import { type Request, type Response, Router } from 'express';
 import type { Logger } from 'pino';
 import type { Registry } from 'prom-client';
 import type { QueueService } from '../queues/driver/queue-service.ts';
+import { Relay } from '../relay/relay.ts';
 import { clusterHandlers } from './cluster/cluster-handlers.ts';
 import type { CompareOptions } from './cluster/compare-with.ts';
 import { logHandlers } from './cluster/log-handlers.ts';
@@ -26,6 +27,7 @@ import { schemaHandlers } from './messages/schema-handlers.ts';
 import { topicHandlers } from './messages/topic-handlers.ts';
 import { queueHandlers } from './queues/queue-handlers.ts';
 import { ChangeHub } from './streams/change-hub.ts';
+import { relayHandlers } from './streams/relay-handlers.ts';
 import { type Streams, streamHandlers } from './streams/stream-handlers.ts';
 import { StreamHub } from './streams/stream-hub.ts';
 
@@ -57,6 +59,7 @@ export async function startNodeHttp(options: NodeHttpOptions, address: ListenOpt
     messages: new StreamHub(options.service),
     changes: new ChangeHub(options.service.views),
     segments: new SegmentStreams(options.service),
+    relay: new Relay(options.clock),
   };
   const closeStreams = (): void => {
     for (const kind of Object.values(streams)) kind.close();
@@ -88,6 +91,7 @@ function nodeApi(options: NodeHttpOptions, streams: Streams): RequestListener {
     ...topicHandlers(service),
     ...messageHandlers(service, treeHash),
     ...streamHandlers(service, streams),
+    ...relayHandlers(streams.relay),
     ...schemaHandlers(service, options.maxBodyBytes),
     ...logHandlers(service, treeHash),
     ...clusterHandlers(options),

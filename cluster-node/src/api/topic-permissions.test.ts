@@ -36,11 +36,14 @@ const reads = () => ({
   ],
 });
 /** Routes for servers, which require access to all topics. */
-const forServers = ['/v1/changes', '/v1/segments'];
+const forServers = { '/v1/changes': '', '/v1/segments': '', '/v1/relay': '?source=eve' };
 
 test('every read of messages is in one of these lists, or is the stream', () => {
   const paths = Object.values(operations).flatMap(({ scope, path }) => (scope === 'messages:read' ? [path] : []));
-  assert.deepEqual([...paths, '/v1/segments'].sort(), [...Object.keys(reads()), ...forServers, '/v1/stream'].sort());
+  assert.deepEqual(
+    [...paths, '/v1/segments'].sort(),
+    [...Object.keys({ ...reads(), ...forServers }), '/v1/stream'].sort(),
+  );
 });
 
 test('no read returns a topic or message that the caller may not read', async () => {
@@ -53,7 +56,15 @@ test('no read returns a topic or message that the caller may not read', async ()
       assert.ok(!isAbout(answer), `${path}${query}: ${answer.text}`);
     }
   }
-  for (const path of forServers) assert.equal(codeOf(await node.get(path, outsider)), 'FORBIDDEN', path);
+  for (const [path, query] of Object.entries(forServers)) {
+    assert.equal(codeOf(await node.get(path + query, outsider)), 'FORBIDDEN', path);
+  }
+});
+
+test('only callers that may write all topics can have signals and members relayed', async () => {
+  const update = { source: 'eve', copy: 1, seq: 0, added: [], removed: [], signals: [] };
+  assert.equal(codeOf(await node.post('/v1/relay', update, outsider)), 'FORBIDDEN');
+  assert.deepEqual((await node.post('/v1/relay', update)).body, { hasCopy: true });
 });
 
 test('a stream of all topics has only the messages that the caller may read', async () => {

@@ -177,6 +177,19 @@ export class ClusterCalls {
     return this.#directory.choose(asked) !== undefined;
   }
 
+  /** Returns the names of the `count` best nodes for `affinity`, live ones first. Processes that know the same nodes get the same ones. */
+  async ranked(affinity: string, count: number): Promise<readonly string[]> {
+    await this.#directory.ready();
+    const names: string[] = [];
+    for (const avoid = new Set<string>(); names.length < count; ) {
+      const channel = this.#directory.choose(avoid, { affinity });
+      if (channel === undefined) break;
+      avoid.add(channel.url);
+      if (channel.nodeName !== undefined) names.push(channel.nodeName);
+    }
+    return names;
+  }
+
   /** Names of all known members, whatever their state. */
   names(): readonly string[] {
     return this.#directory.names();

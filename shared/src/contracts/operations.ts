@@ -28,6 +28,7 @@ import {
   timeParameter,
 } from './query-parameters.ts';
 import * as queues from './queue-api.ts';
+import { relayResponseSchema, relayUpdateSchema, sourceSchema } from './relay.ts';
 import { nodeNameSchema, repairReportSchema, repairRequestSchema, repairResponseMs } from './repair.ts';
 import { topicOfSegment } from './topic-name.ts';
 import { topicPatternSchema } from './topic-pattern.ts';
@@ -401,8 +402,37 @@ const clusterOperations = {
   },
 } as const satisfies Record<string, Operation>;
 
+/** Signals and presence. BFFs call these for all their clients, so they require their scopes for all topics. */
+const relayOperations = {
+  relay: {
+    method: 'POST',
+    path: '/v1/relay',
+    scope: 'messages:write',
+    body: relayUpdateSchema,
+    // The largest update that a BFF sends, with every character escaped.
+    maxBytes: 16 * kib * kib,
+    response: relayResponseSchema,
+    repeatable: false,
+    node: 'named',
+  },
+  /** Events with the signals and members of the topics that a BFF watches. */
+  followRelay: {
+    method: 'GET',
+    path: '/v1/relay',
+    scope: 'messages:read',
+    query: z.strictObject({ source: sourceSchema }),
+    node: 'named',
+  },
+} as const satisfies Record<string, Operation>;
+
 /** Express tries routes in this order, so the frequent operations come first. */
-export const operations = { ...messageOperations, ...queueOperations, ...schemaOperations, ...clusterOperations };
+export const operations = {
+  ...messageOperations,
+  ...queueOperations,
+  ...relayOperations,
+  ...schemaOperations,
+  ...clusterOperations,
+};
 
 export type Operations = typeof operations;
 export type OperationName = keyof Operations;

@@ -2,6 +2,7 @@ import { decodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
 import { requireTopicName } from '@grapevine/shared/contracts/topic-name.ts';
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import type { NodeFacade } from '../../node-facade.ts';
+import type { Relay } from '../../relay/relay.ts';
 import { requireAllTopics } from '../authorize.ts';
 import type { SegmentStreams } from '../cluster/segment-streams.ts';
 import { awaitPlace, resumeVector } from '../consistency.ts';
@@ -14,6 +15,7 @@ export interface Streams {
   readonly messages: StreamHub;
   readonly changes: ChangeHub;
   readonly segments: SegmentStreams;
+  readonly relay: Relay;
 }
 
 /** Event streams never end by themselves, so these handlers end the response to HEAD. */

@@ -1,0 +1,41 @@
+import type { ServerResponse } from 'node:http';
+import { streamKeepAliveMs } from '@grapevine/shared/contracts/node-api.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
+import type { Follower, Relay } from '../../relay/relay.ts';
+import { requireAllTopics } from '../authorize.ts';
+import { type Handlers, responded } from '../dispatcher.ts';
+
+/** Unsent bytes from which a stream counts as full. */
+const maxUnsentBytes = 1024 * 1024;
+
+/** BFFs call these for all their clients, whose permissions they have checked. */
+export function relayHandlers(relay: Relay): Handlers<'relay' | 'followRelay'> {
+  return {
+    relay(update, { identity }) {
+      if (topicAccess(identity, 'messages:write').isUnlimited) return { hasCopy: relay.update(update) };
+      throw new GrapevineError('FORBIDDEN', 'This requires the scope messages:write for all topics.');
+    },
+    followRelay({ source }, { identity, request, response }) {
+      requireAllTopics(identity);
+      response.writeHead(200, { 'content-type': 'text/event-stream', 'cache-control': 'no-store' });
+      if (request.method === 'HEAD') response.end();
+      else response.once('close', relay.follow(source, followerOf(response)));
+      return responded;
+    },
+  };
+}
+
+function followerOf(response: ServerResponse): Follower {
+  const write = (text: string): void => {
+    if (!response.writableEnded) response.write(text);
+  };
+  const keepAlive = setInterval(write, streamKeepAliveMs, ': keep-alive\n\n');
+  response.once('close', () => clearInterval(keepAlive));
+  response.flushHeaders();
+  return {
+    isFull: () => response.writableLength > maxUnsentBytes,
+    send: (event) => write(`data: ${JSON.stringify(event)}\n\n`),
+    end: () => response.end(),
+  };
+}

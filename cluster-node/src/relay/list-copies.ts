@@ -1,0 +1,151 @@
+import {
+  type Claim,
+  type ListEntry,
+  listedMembers,
+  listLifeMs,
+  type MemberList,
+  type RelayedMember,
+  type RelayUpdate,
+} from '@grapevine/shared/contracts/relay.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+
+/** A BFF has one copy, and for a few seconds two. Each BFF limits the length of its list. */
+const maxCopies = 1_024;
+
+interface Copy {
+  readonly source: string;
+  readonly entries: Map<number, ListEntry>;
+  seq: number;
+  expiresMs: number;
+}
+
+/** What all lists say about one topic. */
+interface Room {
+  /** The source of each entry that watches the topic. */
+  readonly watches: Map<ListEntry, string>;
+  /** By the id of the member. */
+  readonly claims: Map<string, Set<Claim>>;
+  /** By id, in the order in which they joined. */
+  readonly members: Map<string, RelayedMember>;
+}
+
+/** A node's copies of the lists of BFFs, and the members of each topic that follow from them. Times are monotonic. */
+export class ListCopies {
+  readonly #copies = new Map<string, Copy>();
+  readonly #rooms = new Map<string, Room>();
+  readonly #onNews: (source: string, topic: string) => void;
+
+  /** `onNews` is called when a BFF has to be told the members of a topic. */
+  constructor(onNews: (source: string, topic: string) => void) {
+    this.#onNews = onNews;
+  }
+
+  get size(): number {
+    return this.#copies.size;
+  }
+
+  /** When `expire` has to be called next; infinite without copies. */
+  get nextExpiryMs(): number {
+    return Math.min(...this.#copies.values().map(({ expiresMs }) => expiresMs));
+  }
+
+  /** Returns whether the copy exists. Throws `OVERLOADED` if there is no room for a new one. */
+  update({ source, copy: number, seq, added, removed }: RelayUpdate, nowMs: number): boolean {
+    const id = `${number} ${source}`;
+    const copy = this.#copies.get(id) ?? (seq === 0 ? this.#create(id, source) : undefined);
+    if (copy === undefined) return false;
+    // The BFF has given up waiting for this update, and has repeated its changes in a later one.
+    if (seq <= copy.seq) return true;
+    copy.seq = seq;
+    copy.expiresMs = nowMs + listLifeMs;
+    for (const entry of added) this.#add(copy, entry);
+    for (const key of removed) this.#remove(copy, key);
+    return true;
+  }
+
+  expire(nowMs: number): void {
+    for (const [id, copy] of this.#copies) {
+      if (copy.expiresMs > nowMs) continue;
+      this.#copies.delete(id);
+      for (const key of copy.entries.keys()) this.#remove(copy, key);
+    }
+  }
+
+  membersOf(topic: string): MemberList {
+    const members = this.#rooms.get(topic)?.members;
+    return { count: members?.size ?? 0, members: members?.values().take(listedMembers).toArray() ?? [] };
+  }
+
+  /** Returns the sources that watch a topic. */
+  watchersOf(topic: string): ReadonlySet<string> {
+    return new Set(this.#rooms.get(topic)?.watches.values());
+  }
+
+  /** Returns the topics that a source watches. */
+  watchedBy(source: string): Iterable<string> {
+    return this.#copies
+      .values()
+      .filter((copy) => copy.source === source)
+      .flatMap(({ entries }) => entries.values())
+      .filter(({ claim }) => claim === undefined)
+      .map(({ topic }) => topic);
+  }
+
+  #create(id: string, source: string): Copy {
+    if (this.#copies.size >= maxCopies) {
+      const message = `This node already has the presence lists of ${maxCopies} BFFs, which is the limit.`;
+      throw new GrapevineError('OVERLOADED', message, { retryAfterSeconds: 1 });
+    }
+    return this.#copies.getOrInsert(id, { source, entries: new Map(), seq: -1, expiresMs: 0 });
+  }
+
+  #add({ source, entries }: Copy, entry: ListEntry): void {
+    const { key, topic, claim } = entry;
+    if (entries.has(key)) return;
+    entries.set(key, entry);
+    const room = this.#rooms.getOrInsertComputed(topic, emptyRoom);
+    if (claim === undefined) {
+      room.watches.set(entry, source);
+      this.#onNews(source, topic);
+    } else {
+      room.claims.getOrInsert(claim.id, new Set()).add(claim);
+      this.#settle(topic, room, claim.id);
+    }
+  }
+
+  #remove({ entries }: Copy, key: number): void {
+    const entry = entries.get(key);
+    const room = entry && this.#rooms.get(entry.topic);
+    if (entry === undefined || room === undefined) return;
+    entries.delete(key);
+    const { topic, claim } = entry;
+    if (claim === undefined) {
+      room.watches.delete(entry);
+    } else {
+      room.claims.get(claim.id)?.delete(claim);
+      this.#settle(topic, room, claim.id);
+    }
+    if (room.watches.size + room.claims.size === 0) this.#rooms.delete(topic);
+  }
+
+  /** Makes a member what its newest claim says. */
+  #settle(topic: string, { claims, members, watches }: Room, id: string): void {
+    const newest = newestOf(claims.get(id) ?? []);
+    if (newest === undefined) claims.delete(id);
+    if ((newest?.state ?? undefined) === members.get(id)?.state) return;
+    if (newest === undefined || newest.state === null) members.delete(id);
+    else members.set(id, { id, author: newest.author, state: newest.state });
+    for (const source of watches.values()) this.#onNews(source, topic);
+  }
+}
+
+function emptyRoom(): Room {
+  return { watches: new Map(), claims: new Map(), members: new Map() };
+}
+
+/** Of claims with the same time, the last one counts. */
+function newestOf(claims: Iterable<Claim>): Claim | undefined {
+  let newest: Claim | undefined;
+  for (const claim of claims) if (newest === undefined || claim.madeMs >= newest.madeMs) newest = claim;
+  return newest;
+}
