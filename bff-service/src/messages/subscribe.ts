@@ -15,7 +15,7 @@ interface SubscribeEvent {
 }
 
 /**
- * Returns messages as they arrive, and heartbeats with the last token while there are none. Throws `UNAVAILABLE` when the service stops, and
+ * Returns messages as they arrive, and heartbeats while there are none, whose tokens cover what was skipped. Throws `UNAVAILABLE` when the service stops, and
  * `SLOW_READER` if the client falls behind; `cut` closes its connection.
  */
 export async function* subscribe(
@@ -38,31 +38,30 @@ async function* withHeartbeats(
   caller: Caller,
   request: SubscribeRequest,
 ): AsyncGenerator<readonly SubscribeEvent[], void, undefined> {
-  const topic = request.topic === '' ? undefined : requireTopicName(request.topic);
-  let token = readToken(request.since) ?? (await cluster.currentToken(caller.signal));
-  let wake = (): void => {};
-  const onTime = (): void => wake();
+  const topics = [request.topic === '' ? '*' : requireTopicName(request.topic)];
+  const since = readToken(request.since) ?? (await cluster.currentToken());
+  const events = cluster.stream(caller, { topics, since, newestPerKey: request.newestPerKey });
+  let wake = (_token: string): void => {};
+  const onTime = (): void => wake(events.token ?? since);
   const heartbeats = setInterval(onTime, heartbeatMs);
   closing.addEventListener('abort', onTime, { once: true });
-  const events = cluster.streamBatches(caller, { topic, since: token, newestPerKey: request.newestPerKey });
   try {
     // The response begins with it, so that clients know that they are subscribed.
-    yield [{ token }];
-    let next = events.next();
+    yield [{ token: since }];
+    let next = events.nextBatch();
     for (;;) {
-      const woken = new Promise<undefined>((resolve) => {
-        wake = () => resolve(undefined);
+      const heartbeat = new Promise<string>((resolve) => {
+        wake = resolve;
       });
-      const step = closing.aborted ? undefined : await Promise.race([next, woken]);
+      const step = closing.aborted ? since : await Promise.race([next, heartbeat]);
       if (closing.aborted) throw stopping();
-      if (step?.done === true) return;
-      if (step === undefined) {
-        yield [{ token }];
+      if (typeof step === 'string') {
+        yield [{ token: step }];
         continue;
       }
-      token = step.value.at(-1)?.token ?? token;
+      if (step.done === true) return;
       yield step.value;
-      next = events.next();
+      next = events.nextBatch();
     }
   } finally {
     clearInterval(heartbeats);

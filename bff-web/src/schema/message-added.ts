@@ -1,4 +1,4 @@
-import type { MessageEvent } from '@grapevine/shared/cluster-client/message-stream.ts';
+import type { MessageEvent } from '@grapevine/shared/cluster-client/feeds/subscription.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { requireTopicName } from '@grapevine/shared/contracts/topic-name.ts';
 import { builder, type FieldRules } from './builder.ts';
@@ -31,8 +31,8 @@ builder.subscriptionField('messageAdded', (t) =>
     extensions: { ...rules },
     subscribe: async (_root, { topic, since, newestPerKey }, { cluster, caller }) =>
       cluster.stream(caller, {
-        topic: requireTopicName(topic),
-        since: await startToken(cluster, caller, since),
+        topics: [requireTopicName(topic)],
+        since: await startToken(cluster, since),
         newestPerKey: newestPerKey ?? false,
       }),
     resolve: (event) => event,

@@ -1,4 +1,4 @@
-import type { ErasureEvent } from '@grapevine/shared/cluster-client/message-stream.ts';
+import type { ErasureEvent } from '@grapevine/shared/cluster-client/feeds/subscription.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { requireTopicName } from '@grapevine/shared/contracts/topic-name.ts';
 import { builder, type FieldRules } from './builder.ts';
@@ -24,8 +24,8 @@ builder.subscriptionField('messageErased', (t) =>
     extensions: { ...rules },
     subscribe: async (_root, { topic, since }, { cluster, caller }) =>
       cluster.erasures(caller, {
-        topic: requireTopicName(topic),
-        since: await startToken(cluster, caller, since),
+        topics: [requireTopicName(topic)],
+        since: await startToken(cluster, since),
       }),
     resolve: (event) => event,
   }),

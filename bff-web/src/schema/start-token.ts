@@ -1,4 +1,3 @@
-import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
 import type { ClusterClient } from '@grapevine/shared/cluster-client/cluster-client.ts';
 import { readToken } from './page-arguments.ts';
 
@@ -6,10 +5,6 @@ import { readToken } from './page-arguments.ts';
  * Returns the token at which a subscription starts: `since`, or one for the current state. The response begins only after that, so a client
  * gets everything that is published after it.
  */
-export async function startToken(
-  cluster: ClusterClient,
-  caller: Caller,
-  since: string | null | undefined,
-): Promise<string> {
-  return readToken(since) ?? (await cluster.currentToken(caller.signal));
+export async function startToken(cluster: ClusterClient, since: string | null | undefined): Promise<string> {
+  return readToken(since) ?? (await cluster.currentToken());
 }

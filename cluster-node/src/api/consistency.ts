@@ -1,8 +1,8 @@
-import { decodeToken, encodeToken, type Vector } from '@grapevine/shared/contracts/consistency-token.ts';
+import { decodeToken, encodeToken, isClosing, type Vector } from '@grapevine/shared/contracts/consistency-token.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
+import { stateWaitMs } from '@grapevine/shared/contracts/node-api.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { NodeFacade } from '../node-facade.ts';
-import { isClosing } from '../replication/closed-logs/closed-logs.ts';
 
 export interface Consistency {
   readonly consistency: string;
@@ -29,17 +29,11 @@ function notYet(service: NodeFacade, waitMs: number): GrapevineError {
 }
 
 /**
- * How long a node waits for what a reader of a state already has, in milliseconds. The end of this time is reached only if messages were
- * lost with a node, or the node is far behind.
- */
-const maxPlaceMs = 5_000;
-
-/**
  * Waits until this node has what the reader of a state has received from another one. Otherwise, it could take an older message for the newest
  * of its key, and the reader would keep that.
  */
 export async function awaitPlace(service: NodeFacade, since: Vector): Promise<void> {
-  await service.waitFor(since, maxPlaceMs);
+  await service.waitFor(since, stateWaitMs);
 }
 
 /**
@@ -53,7 +47,7 @@ export async function resumeVector(service: NodeFacade, token: string | undefine
   if (token === undefined) return undefined;
   const place = decodeToken(token);
   const closings = new Map([...place].filter(([origin]) => isClosing(origin)));
-  if (closings.size > 0 && !(await service.waitFor(closings, maxPlaceMs))) throw notYet(service, maxPlaceMs);
+  if (closings.size > 0 && !(await service.waitFor(closings, stateWaitMs))) throw notYet(service, stateWaitMs);
   const isKnown = (origin: string): boolean => service.head(origin) !== undefined || isClosing(origin);
   const room = Math.max(0, limits.tokenOrigins - service.views.vector().size);
   const unknown = [...place].filter(([origin]) => !isKnown(origin)).slice(0, room);

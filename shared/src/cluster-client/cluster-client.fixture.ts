@@ -92,6 +92,15 @@ export async function startScriptedNode(
   return { url: server.url, asked, others, dead, [Symbol.asyncDispose]: () => server.stop() };
 }
 
+/** Returns a handler for a node without messages, at which `stream` responds to requests for streams. */
+export function withStreams(stream: RequestListener): RequestListener {
+  const root = { node: 'node-0', origin: '0'.repeat(32), root: '0'.repeat(64), messages: 0, origins: 0, token: 'AQAA' };
+  return (request, response) => {
+    if (request.url === '/v1/root') response.setHeader('content-type', 'application/json').end(JSON.stringify(root));
+    else stream(request, response);
+  };
+}
+
 function memberAt(http: string, index: number, isDead: boolean): Member {
   const state = isDead ? 'dead' : 'alive';
   const counters = { bootEpoch: 1, incarnation: 1, heartbeat: 1, versions: { lowest: 1, highest: 1 }, messages: 0 };

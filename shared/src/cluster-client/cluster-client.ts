@@ -18,15 +18,10 @@ import type { Stoppable } from '../process/lifecycle.ts';
 import { hasAllKeys } from './call.ts';
 import type { Caller } from './caller.ts';
 import { type CallResponse, type CallsOptions, ClusterCalls } from './cluster-calls.ts';
-import {
-  currentToken,
-  type ErasureEvent,
-  followErasures,
-  followMessages,
-  type MessageEvent,
-  oneByOne,
-  type StreamRequest,
-} from './message-stream.ts';
+import { clusterSource, type FeedSource } from './feeds/feed-source.ts';
+import { Feeds, type MessagesRequest } from './feeds/feeds.ts';
+import { PulledEvents } from './feeds/pulled-events.ts';
+import type { ErasureEvent, MessageEvent, SubscriptionRequest } from './feeds/subscription.ts';
 import { OwnWrites } from './own-writes.ts';
 import { QueueCalls } from './queue-calls.ts';
 import { foundIn } from './responses.ts';
@@ -41,11 +36,6 @@ type ClusterOperation = {
 /** `after` is a complete cursor with watermarks, so that the page includes messages that arrived late and sort before it. */
 export interface PageRequest extends Omit<RequestOf<'readPage'>, 'topic'> {
   /** Only the newest message of each key, without keys that ended. */
-  readonly newestPerKey?: boolean;
-}
-
-export interface MessageStreamRequest extends StreamRequest {
-  /** Only messages that are the newest of their key. */
   readonly newestPerKey?: boolean;
 }
 
@@ -77,6 +67,9 @@ const maxMetricsBytes = 1024 * 1024;
  */
 export class ClusterClient implements Stoppable {
   readonly name = 'cluster client';
+  /** The subscriptions of this process. */
+  readonly feeds: Feeds;
+  readonly #source: FeedSource;
   readonly #queues: QueueCalls;
   readonly #calls: ClusterCalls;
   readonly #writes = new OwnWrites();
@@ -84,6 +77,8 @@ export class ClusterClient implements Stoppable {
   constructor(options: CallsOptions) {
     this.#calls = new ClusterCalls(options);
     this.#queues = new QueueCalls(this.#calls);
+    this.#source = clusterSource(this.#calls);
+    this.feeds = new Feeds({ source: this.#source, clock: options.clock });
   }
 
   /** Publishes and erasures that have ended so far. `TopicChanges` needs their number from before a read. */
@@ -274,34 +269,19 @@ export class ClusterClient implements Stoppable {
     throw new GrapevineError('NOT_FOUND', `There is no ${which} that this caller may erase.`);
   }
 
-  /**
-   * Returns messages as they arrive. If the node fails, another one continues from the last token, without gaps or duplicates. Without
-   * `since`, starts with new messages. With `newestPerKey`, leaves out messages that are not the newest of their key. Ends when
-   * `caller.signal` is aborted or the consumer returns. Throws if no node can be reached for `requestTimeoutMs`.
-   */
-  stream(caller: Caller, request: MessageStreamRequest): AsyncGenerator<MessageEvent, void, undefined> {
-    return oneByOne(this.streamBatches(caller, request));
-  }
-
-  /** Returns the same messages as `stream`, but those that arrive together in one list. */
-  streamBatches(
-    caller: Caller,
-    { newestPerKey = false, ...request }: MessageStreamRequest,
-  ): AsyncGenerator<readonly MessageEvent[], void, undefined> {
-    return followMessages(this.#calls, caller, request, newestPerKey);
-  }
-
-  /** Returns a token that covers everything that a live node has, to start a stream from. */
-  currentToken(signal?: AbortSignal): Promise<string> {
-    return currentToken(this.#calls, signal);
+  /** Returns the messages of a subscription one by one; see `Feeds`. Ends when `caller.signal` is aborted or the consumer returns. */
+  stream({ identity, signal }: Caller, request: MessagesRequest): PulledEvents<MessageEvent> {
+    return new PulledEvents((sink) => this.feeds.messages(identity, request, sink), signal);
   }
 
   /** Returns erasures as they are requested, like `stream`. After a change of node, some can be repeated. */
-  erasures(
-    caller: Caller,
-    request: { readonly topic?: string | undefined; readonly since?: string | undefined },
-  ): AsyncGenerator<ErasureEvent, void, undefined> {
-    return oneByOne(followErasures(this.#calls, caller, request));
+  erasures({ identity, signal }: Caller, request: SubscriptionRequest): PulledEvents<ErasureEvent> {
+    return new PulledEvents((sink) => this.feeds.erasures(identity, request, sink), signal);
+  }
+
+  /** Returns a token that covers everything that a live node has, to start a subscription from. Concurrent calls share a request. */
+  currentToken(): Promise<string> {
+    return this.#source.currentToken();
   }
 
   /** Follows changes of topics until it is stopped. One instance per process is enough. See `TopicChanges` for `closesAfterMs`. */
@@ -348,6 +328,7 @@ export class ClusterClient implements Stoppable {
   }
 
   async stop(): Promise<void> {
+    this.feeds.stop();
     await this.#calls.stop();
   }
 

@@ -5,9 +5,9 @@ import { until } from '@grapevine/test/fixtures/until.ts';
 import { pino } from 'pino';
 import { GrapevineError } from '../errors/grapevine-error.ts';
 import { systemClock } from '../ports/clock.ts';
-import { ada, clientFor, startClient, startScriptedNode } from './cluster-client.fixture.ts';
+import { ada, clientFor, startClient, startScriptedNode, withStreams } from './cluster-client.fixture.ts';
 import type { ClusterClient } from './cluster-client.ts';
-import type { MessageEvent } from './message-stream.ts';
+import type { MessageEvent } from './feeds/subscription.ts';
 
 async function publish(client: ClusterClient, ...bodies: string[]): Promise<void> {
   await client.publish(ada, { messages: bodies.map((body) => ({ topic: 't', body })) });
@@ -29,7 +29,7 @@ test('returns new messages of its topic, and closes the connection when the cons
   const { client, cluster } = under;
   const open = (): number => cluster.nodes.reduce((sum, node) => sum + node.openStreams, 0);
   await publish(client, 'before');
-  const stream = client.stream(ada, { topic: 't' });
+  const stream = client.stream(ada, { topics: ['t'], since: await client.currentToken() });
   const first = stream.next();
   await until(() => open() === 1);
   await client.publish(ada, { messages: [{ topic: 'other', body: 'no' }] });
@@ -47,7 +47,7 @@ test('continues after a token, without gaps or duplicates', async () => {
   const { client } = under;
   await publish(client, 'one', 'two', 'three');
   const { token } = await client.call(ada, 'sync', { limit: 1 });
-  const stream = client.stream(ada, { since: token });
+  const stream = client.stream(ada, { topics: ['*'], since: token });
   assert.deepEqual(await take(stream, 2), ['two', 'three']);
   await stream.return(undefined);
 });
@@ -55,7 +55,7 @@ test('continues after a token, without gaps or duplicates', async () => {
 test('continues at another node when the current one fails', async () => {
   await using under = await startClient();
   const { client, cluster } = under;
-  const stream = client.stream(ada, { topic: 't' });
+  const stream = client.stream(ada, { topics: ['t'], since: await client.currentToken() });
   const received: string[] = [];
   const expected: string[] = [];
   let next = stream.next();
@@ -84,7 +84,7 @@ test('continues at another node when the current one fails', async () => {
 test('ends without an error when the caller’s signal is aborted', async () => {
   await using under = await startClient(1);
   const gone = new AbortController();
-  const stream = under.client.stream({ ...ada, signal: gone.signal }, { topic: 't' });
+  const stream = under.client.stream({ ...ada, signal: gone.signal }, { topics: ['t'], since: 'AQAA' });
   const waiting = stream.next();
   await until(() => under.cluster.nodes[0]?.openStreams === 1);
   gone.abort();
@@ -92,32 +92,34 @@ test('ends without an error when the caller’s signal is aborted', async () => 
   await until(() => under.cluster.nodes[0]?.openStreams === 0);
 });
 
-test('throws the error with which a node rejects the stream', async () => {
+test('throws FORBIDDEN for a caller that may not read', async () => {
   await using under = await startClient(1);
   const stranger = { identity: { subject: 'eve', scopes: [] } };
-  await assert.rejects(under.client.stream(stranger, { topic: 't' }).next(), (error) => {
+  await assert.rejects(under.client.stream(stranger, { topics: ['t'], since: 'AQAA' }).next(), (error) => {
     return error instanceof GrapevineError && error.code === 'FORBIDDEN';
   });
 });
 
 test('throws UNAVAILABLE if no stream can be opened within the timeout', async () => {
   const client = clientFor([`http://127.0.0.1:${await lastingPort()}`], 300);
-  await assert.rejects(client.stream(ada, { topic: 't', since: 'AQAA' }).next(), (error) => {
+  await assert.rejects(client.stream(ada, { topics: ['t'], since: 'AQAA' }).next(), (error) => {
     return error instanceof GrapevineError && error.code === 'UNAVAILABLE' && error.retryAfterSeconds === 1;
   });
   await client.stop();
 });
 
 test('a node that ends every stream immediately is not called in a tight loop', async () => {
-  await using node = await startScriptedNode((_request, response) => {
-    response.writeHead(200, { 'content-type': 'text/event-stream' }).end();
-  });
+  await using node = await startScriptedNode(
+    withStreams((_request, response) => {
+      response.writeHead(200, { 'content-type': 'text/event-stream' }).end();
+    }),
+  );
   const client = clientFor([node.url]);
-  const stream = client.stream(ada, { topic: 't', since: 'AQAA' });
+  const stream = client.stream(ada, { topics: ['t'], since: 'AQAA' });
   const waiting = stream.next();
-  await until(() => node.asked.length >= 3);
+  await until(() => node.asked.length >= 4);
   const startedMs = performance.now();
-  await until(() => node.asked.length >= 6);
+  await until(() => node.asked.length >= 7);
   assert.ok(performance.now() - startedMs > 150, 'three more attempts take their pauses');
   await stream.return(undefined);
   await waiting;
@@ -126,27 +128,32 @@ test('a node that ends every stream immediately is not called in a tight loop', 
 
 test('an invalid event ends the connection, but not the stream', async () => {
   await using under = await startClient(1);
-  await using odd = await startScriptedNode((_request, response) => {
-    response.writeHead(200, { 'content-type': 'text/event-stream' }).write('id: AQAA\ndata: {"not":"a message"}\n\n');
-  }, under.cluster.seeds);
+  await using odd = await startScriptedNode(
+    withStreams((_request, response) => {
+      response.writeHead(200, { 'content-type': 'text/event-stream' }).write('id: AQAA\ndata: {"not":"a message"}\n\n');
+    }),
+    under.cluster.seeds,
+  );
   await publish(under.client, 'one');
   const client = clientFor([odd.url]);
-  const stream = client.stream(ada, { since: 'AQAA' });
+  const stream = client.stream(ada, { topics: ['*'], since: 'AQAA' });
   assert.deepEqual(await take(stream, 1), ['one']);
   await stream.return(undefined);
   await client.stop();
 });
 
 test('invalid events are logged, but not for every reconnection', async () => {
-  await using odd = await startScriptedNode((_request, response) => {
-    response.writeHead(200, { 'content-type': 'text/event-stream' }).write('id: AQAA\ndata: {"not":"a message"}\n\n');
-  });
+  await using odd = await startScriptedNode(
+    withStreams((_request, response) => {
+      response.writeHead(200, { 'content-type': 'text/event-stream' }).write('id: AQAA\ndata: {"not":"a message"}\n\n');
+    }),
+  );
   const lines: string[] = [];
   const logger = pino({}, { write: (line) => lines.push(line) });
   const client = clientFor([odd.url], 10_000, () => {}, systemClock, logger);
-  const stream = client.stream(ada, { since: 'AQAA' });
+  const stream = client.stream(ada, { topics: ['*'], since: 'AQAA' });
   const waiting = stream.next();
-  await until(() => odd.asked.length >= 3);
+  await until(() => odd.asked.length >= 4);
   await stream.return(undefined);
   await waiting;
   await client.stop();

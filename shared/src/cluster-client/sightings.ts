@@ -1,7 +1,8 @@
 import { encodeRequest } from '../contracts/encode-request.ts';
 import type { Caller } from './caller.ts';
 import type { ClusterCalls } from './cluster-calls.ts';
-import { readMessages } from './message-stream.ts';
+import { messages } from './feeds/feed-kinds.ts';
+import { eventsIn } from './message-stream.ts';
 import { pause } from './pause.ts';
 
 /** Reports that a node now shows a message. Without an id, reports that the node is being watched from now on. */
@@ -77,7 +78,7 @@ async function watchNode({ calls, caller, node, topic, take }: NodeWatch, signal
       const { path } = encodeRequest('stream', { topic, since });
       const body = await calls.openAt(caller, node, path, signal);
       if (since === undefined) take(node, null);
-      for await (const events of readMessages(calls, body)) {
+      for await (const events of eventsIn(calls, body, messages)) {
         since = events.at(-1)?.token ?? since;
         for (const { message } of events) take(node, message.id);
       }

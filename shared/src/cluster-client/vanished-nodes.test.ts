@@ -4,7 +4,14 @@ import { test } from 'node:test';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { startVanishingHost, type VanishingHost } from '@grapevine/test/fixtures/vanishing-host.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
-import { ada, clientFor, type ScriptedNode, startClient, startScriptedNode } from './cluster-client.fixture.ts';
+import {
+  ada,
+  clientFor,
+  type ScriptedNode,
+  startClient,
+  startScriptedNode,
+  withStreams,
+} from './cluster-client.fixture.ts';
 
 /** Far longer than the test may take, so a call that ends earlier did not end by this timeout. */
 const never = 600_000;
@@ -81,11 +88,11 @@ test('a stream from a vanished host continues at another node', { timeout }, asy
     opened++;
     response.writeHead(200, { 'content-type': 'text/event-stream' }).flushHeaders();
   };
-  await using away = await startNodeBehindHost(stream, []);
+  await using away = await startNodeBehindHost(withStreams(stream), []);
   await using stack = new AsyncDisposableStack();
   const client = clientFor([away.host.url], never);
   stack.defer(() => client.stop());
-  const messages = client.stream(ada, { since: node.replica.token() });
+  const messages = client.stream(ada, { topics: ['*'], since: node.replica.token() });
   const next = messages.next();
   await until(() => opened === 1);
   // The membership contains the other node only from now on, so the stream was opened at this one.

@@ -6,6 +6,18 @@ import { limits } from './limits.ts';
 /** Maps origins (32 hex digits) to the number of entries of each log. A missing origin counts as 0. */
 export type Vector = ReadonlyMap<string, number>;
 
+/**
+ * In vectors, a closing of logs is an entry like those of logs, so that every release and every client can combine them: this prefix and the start of its
+ * writer's origin, with the sequence number of its record + 1. Origins are hashes, so none of 65,536 starts like this, with a probability of
+ * 99.98 %.
+ */
+export const closingPrefix = 'f'.repeat(12);
+
+/** Whether an entry of a vector stands for a closing. */
+export function isClosing(origin: string): boolean {
+  return origin.startsWith(closingPrefix);
+}
+
 /** Of base64url. */
 const alphabet = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_';
 const version = 1;

@@ -241,6 +241,15 @@ export type MembersResponse = z.infer<typeof membersResponseSchema>;
 export const erasedMessageSchema = z.object({ id: hashSchema, topic: z.string() });
 export type ErasedMessage = z.infer<typeof erasedMessageSchema>;
 
+/** The data of an event `erased`. `until` covers the erasure, which the event's own token does not if others follow immediately. */
+export const erasureEventSchema = erasedMessageSchema.extend({ until: tokenSchema.optional() });
+
+/**
+ * How long a node waits for what a reader of a state already has, in milliseconds. The end of this time is reached only if messages were
+ * lost with a node, or the node is far behind.
+ */
+export const stateWaitMs = 5_000;
+
 /** `erased` is present if the request has `erasures`. */
 export const syncResponseSchema = z.object({
   items: z.array(messageSchema),

@@ -22,9 +22,11 @@ export class TopicAccess {
       if (last === undefined || !contains(last, range.start)) ranges.push(range);
     }
     this.ranges = ranges;
-    this.key = this.isUnlimited
-      ? ''
-      : JSON.stringify(ranges.map(({ start, isPrefix }) => (isPrefix ? `${start}*` : start)));
+    this.key = this.isUnlimited ? '' : JSON.stringify(this.patterns);
+  }
+
+  get patterns(): readonly string[] {
+    return this.ranges.map(patternOf);
   }
 
   get isUnlimited(): boolean {
@@ -35,6 +37,16 @@ export class TopicAccess {
   overlaps(pattern: string): boolean {
     const { start, isPrefix } = rangeOf(pattern);
     return this.ranges.some((range) => contains(range, start) || (isPrefix && range.start.startsWith(start)));
+  }
+
+  /** Returns the access to those of its topics that one of `patterns` selects. */
+  within(patterns: readonly string[]): TopicAccess {
+    const common = patterns.map(rangeOf).flatMap((wanted) => {
+      if (!wanted.isPrefix) return this.allows(wanted.start) ? [wanted] : [];
+      const isAllowed = this.ranges.some((range) => range.isPrefix && contains(range, wanted.start));
+      return isAllowed ? [wanted] : this.ranges.filter(({ start }) => contains(wanted, start));
+    });
+    return new TopicAccess(common.map(patternOf));
   }
 
   allows(topic: string): boolean {
@@ -79,6 +91,10 @@ export function topicAccess(identity: ScopeHolder, scope: TopicScope): TopicAcce
 
 function rangeOf(pattern: string): TopicRange {
   return pattern.endsWith('*') ? { start: pattern.slice(0, -1), isPrefix: true } : { start: pattern, isPrefix: false };
+}
+
+function patternOf({ start, isPrefix }: TopicRange): string {
+  return isPrefix ? `${start}*` : start;
 }
 
 /** A prefix sorts before the topic of the same name, which it contains. */

@@ -1,7 +1,6 @@
-import { isClosing } from '@grapevine/cluster-node/replication/closed-logs/closed-logs.ts';
 import type { StoredEntry } from '@grapevine/cluster-node/storage/views/stored-entry.ts';
 import type { Views } from '@grapevine/cluster-node/storage/views/views.ts';
-import { covers, type Vector } from '@grapevine/shared/contracts/consistency-token.ts';
+import { covers, isClosing, type Vector } from '@grapevine/shared/contracts/consistency-token.ts';
 import { shownMessage } from './set-full.ts';
 import { SafetyViolation } from './violation.ts';
 

@@ -46,7 +46,9 @@ export function messageParts(messages: readonly CompleteEntry[], since: Vector):
  * gets all of them again.
  */
 export function erasureParts(erased: readonly ErasedMessage[], since: string, token: string): StreamPart[] {
-  const content = erased.map((one, i) => event('erased', i < erased.length - 1 ? since : token, one)).join('');
+  const content = erased
+    .map((one, i) => event('erased', i < erased.length - 1 ? since : token, { ...one, until: token }))
+    .join('');
   return content === '' ? [] : [{ content, token }];
 }
 

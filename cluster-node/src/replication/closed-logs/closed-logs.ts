@@ -1,16 +1,9 @@
-import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
+import { closingPrefix, type Vector } from '@grapevine/shared/contracts/consistency-token.ts';
 import { closedLogsTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { LogPosition } from '../core/entry-draft.ts';
 import type { LocalEntry } from '../wire/archived-record.ts';
 import type { OriginSize } from '../wire/messages.ts';
 import { closingIn } from './closing-record.ts';
-
-/**
- * In vectors, a closing is an entry like those of logs, so that every release and every client can combine them: this prefix and the start of its
- * writer's origin, with the sequence number of its record + 1. Origins are hashes, so none of 65,536 starts like this, with a probability of
- * 99.98 %.
- */
-const closingPrefix = 'f'.repeat(12);
 
 /** A record that closes logs, once this node has all that it closes. */
 interface Closing {
@@ -217,11 +210,6 @@ export class ClosedLogs {
     this.#waiting.delete(missing);
     for (const entry of entries) this.#add(entry);
   }
-}
-
-/** Whether an entry of a vector stands for a closing. */
-export function isClosing(origin: string): boolean {
-  return origin.startsWith(closingPrefix);
 }
 
 /** Returns the entry in vectors for the closings of this writer. */

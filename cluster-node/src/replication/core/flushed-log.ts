@@ -1,8 +1,9 @@
+import { isClosing } from '@grapevine/shared/contracts/consistency-token.ts';
 import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import { nodeLeaf } from '@grapevine/shared/log/node-root.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { CheckedSegment } from '../../storage/store/log-store.ts';
-import { type ClosedLogs, isClosing, type NewestClosing } from '../closed-logs/closed-logs.ts';
+import type { ClosedLogs, NewestClosing } from '../closed-logs/closed-logs.ts';
 import { LogSizes } from '../closed-logs/log-sizes.ts';
 import type { OriginSize } from '../wire/messages.ts';
 import { RootTree } from './root-tree.ts';

@@ -1,7 +1,7 @@
+import { isClosing } from '@grapevine/shared/contracts/consistency-token.ts';
 import { equalBytes } from '@grapevine/shared/log/bytes.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { CheckedSegment } from '../../storage/store/log-store.ts';
-import { isClosing } from '../closed-logs/closed-logs.ts';
 import { maxPayload, nudgeBytes, originSizeBytes, pushBytes } from '../wire/limits.ts';
 import {
   type Address,

@@ -1,0 +1,43 @@
+/** Reads that run at the same time. A few keep nodes busy; more would only make publishes wait behind them. */
+const maxRunning = 4;
+/** Milliseconds after which a read no longer counts as running. It is waiting for data that its node lacks, which others need not do. */
+const maxTurnMs = 1_000;
+
+/** Never rejects. */
+type Read = () => Promise<void>;
+
+/** Runs the reads of subscribers that are behind, a few at a time. Subjects take turns, so that one with many reads cannot delay the others. */
+export class ReadQueue {
+  /** In the order of their next turns. A subscriber has at most one read here. */
+  readonly #bySubject = new Map<string, Set<Read>>();
+  #running = 0;
+
+  /** The read does not start before the current task has ended. */
+  add(subject: string, read: Read): void {
+    this.#bySubject.set(subject, (this.#bySubject.get(subject) ?? new Set<Read>()).add(read));
+    if (this.#running < maxRunning) void this.#work();
+  }
+
+  async #work(): Promise<void> {
+    this.#running++;
+    await Promise.resolve();
+    for (let read = this.#next(); read !== undefined; read = this.#next()) {
+      const { promise: turn, resolve } = Promise.withResolvers<void>();
+      const timer = setTimeout(resolve, maxTurnMs).unref();
+      await Promise.race([read(), turn]);
+      clearTimeout(timer);
+    }
+    this.#running--;
+  }
+
+  #next(): Read | undefined {
+    const [turn] = this.#bySubject;
+    if (turn === undefined) return undefined;
+    const [subject, reads] = turn;
+    const [read] = reads;
+    if (read !== undefined) reads.delete(read);
+    this.#bySubject.delete(subject);
+    if (reads.size > 0) this.#bySubject.set(subject, reads);
+    return read;
+  }
+}
