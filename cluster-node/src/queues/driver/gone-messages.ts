@@ -40,7 +40,7 @@ function isReplaced({ store, views }: Stored, group: string, repeated: LocalEntr
   if (isHidden(store, repeated)) return true;
   if (key === undefined) return false;
   const hasReplacement = (): boolean => {
-    for (const message of walkKey(store, keyOfTopic(topic, key)).take(maxNewer)) {
+    for (const message of walkKey(store, keyOfTopic(topic, key), { forward: false }).take(maxNewer)) {
       if (compareMessages(message, repeated) <= 0) break;
       const newer = views.entry(message.origin, message.seq)?.entry;
       if (newer === undefined || (newer.headers[groupHeader] ?? group) !== group) continue;

@@ -1,3 +1,4 @@
+import { passesFilter } from '@grapevine/shared/contracts/message-filter.ts';
 import { packHlc } from '@grapevine/shared/log/hlc.ts';
 import { compareMessages, type PostedMessage, type TopicPlace } from './postings.ts';
 import type { ReadProgress } from './read-progress.ts';
@@ -7,13 +8,14 @@ import type { StoredEntry } from './stored-entry.ts';
 export interface MessageFilter {
   readonly author?: string | undefined;
   readonly key?: string | undefined;
+  readonly headers?: Readonly<Record<string, string>> | undefined;
   /** Range of the messages' clock values, in milliseconds since 1970: from `fromMs` up to but excluding `untilMs`. */
   readonly fromMs?: number | undefined;
   readonly untilMs?: number | undefined;
 }
 
 /**
- * Limits for the entries, and the bytes of their bodies, that one page reads to find messages by author or key. Reading as
+ * Limits for the entries, and the bytes of their bodies, that one page reads to find messages by author or headers. Reading as
  * many small entries takes about 15 ms the first time, in which the node does nothing else.
  */
 const maxEntriesRead = 512;
@@ -80,13 +82,13 @@ export class FilterScan {
   }
 
   matches(message: PostedMessage): boolean {
-    const { author, key } = this.#filter;
-    // Without an author or key, the message's place decides alone, which is already in range.
-    if (author === undefined && key === undefined) return true;
+    const { author, headers } = this.#filter;
+    // The walk has only messages with the filter's key and times.
+    if (author === undefined && headers === undefined) return true;
     const entry = this.#entryOf(message)?.entry;
     this.#entries++;
     if (entry === undefined) return false;
     this.#bytes += entry.body?.length ?? 0;
-    return (author === undefined || entry.author === author) && (key === undefined || entry.key === key);
+    return passesFilter({ author, headers }, entry);
   }
 }

@@ -102,6 +102,17 @@ export function olderOf(key: KeyOfTopic): KeyRange {
   return withPrefix(writer.finish());
 }
 
+/** The older messages of a key between two clock values, both inclusive, in topic order. */
+export function olderBetween(key: KeyOfTopic, fromHlc: bigint, toHlc: bigint): KeyRange {
+  const at = (hlc: bigint): Uint8Array => {
+    startKey(olderKind, key.topic);
+    writer.bytes(key.hash);
+    writer.u64(hlc);
+    return writer.finish();
+  };
+  return { from: at(fromHlc), to: afterPrefix(at(toHlc)) };
+}
+
 export function shownKey(topic: string, place: TopicPlace): Uint8Array {
   startKey(shownKind, topic);
   writePlace(place);

@@ -27,10 +27,11 @@ import {
 import type { Clocks } from './read-progress.ts';
 import { erasedBy, type RequestedErasures } from './requested-erasures.ts';
 import type { SegmentCache } from './segment-cache.ts';
+import { keyOfTopic } from './state-records.ts';
 import type { StoredEntry } from './stored-entry.ts';
 import type { StoredHeads } from './stored-heads.ts';
 import { decodeTopicRecord, emptyTopic, topicOf } from './topic-record.ts';
-import { isNewestOfKey, placesBefore, walkState } from './topic-state.ts';
+import { isNewestOfKey, placesBefore, type Walk, walkKey, walkState } from './topic-state.ts';
 import { unreadFrom } from './unread-from.ts';
 import type { Page, PageQuery, Views } from './views.ts';
 
@@ -297,19 +298,18 @@ export class StoredViews implements Views {
     return posting === undefined ? [] : Array.from(postedRecords(posting), (record) => firstSeq + record);
   }
 
-  #walk(
-    { topic, filter = {}, newestPerKey = false }: PageQuery,
-    forward: boolean,
-    start: TopicPlace | undefined,
-  ): Generator<PostedMessage> {
-    const { lower, upper } = timeBounds(filter);
-    const near = nearer(start, forward ? lower : upper, forward);
-    const walkMessages = forward ? walkForward : walkBackward;
-    const walk = newestPerKey
-      ? walkState(this.#reader, topic, { forward, from: near, key: filter.key })
-      : walkMessages(this.#reader, topic, near);
+  #walk(query: PageQuery, forward: boolean, start: TopicPlace | undefined): Generator<PostedMessage> {
+    const { lower, upper } = timeBounds(query.filter ?? {});
+    const walk = this.#walkIndex(query, { forward, from: nearer(start, forward ? lower : upper, forward) });
     const far = forward ? upper : lower;
     return far === undefined ? walk : upTo(walk, far, forward);
+  }
+
+  /** Walks the narrowest index that has all messages of the query. With a key, it has no others. */
+  #walkIndex({ topic, filter: { key } = {}, newestPerKey }: PageQuery, walk: Walk): Generator<PostedMessage> {
+    if (newestPerKey === true) return walkState(this.#reader, topic, walk, key);
+    if (key !== undefined) return walkKey(this.#reader, keyOfTopic(topic, key), walk);
+    return (walk.forward ? walkForward : walkBackward)(this.#reader, topic, walk.from);
   }
 }
 

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { hlcToHex } from '@grapevine/shared/log/hlc.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/origin-log.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import type { CheckedSegment } from '../store/log-store.ts';
@@ -78,4 +79,30 @@ test('after the newest message was erased, the next older one is the state', asy
     found.push(stateOf(store));
   }
   assert.deepEqual(found, [[], ['x=3'], ['x=3'], ['x=1'], []]);
+});
+
+/** The bodies of a page with the key `x`, and whether there are more before and after it. */
+function historyOf({ log }: MemoryLogStore, query: Partial<PageQuery> = {}) {
+  const page = log.views.page({ topic: 'news', limit: 99, direction: 'forward', filter: { key: 'x' }, ...query });
+  return [page.hasPrevious, page.items.map(({ entry }) => `${Buffer.from(entry.body)}`), page.hasNext];
+}
+
+test('the history of a key fills its pages, however many other messages lie between', async () => {
+  const origin = new OriginLog('a');
+  const others = Array.from({ length: 255 }, () => ({ key: 'y' }));
+  const segments = ['1', '', '3', '4'].map((body) => origin.segment([{ key: 'x', body }, ...others]));
+  const store = await storeWith(...segments);
+  assert.deepEqual(historyOf(store), [false, ['1', '', '3', '4'], false]);
+  assert.deepEqual(historyOf(store, { limit: 3 }), [false, ['1', '', '3'], true]);
+  assert.deepEqual(historyOf(store, { limit: 3, direction: 'backward' }), [true, ['', '3', '4'], false]);
+  const { hlc, seq } = segments[2].entries[0];
+  const third = { hlc: hlcToHex(hlc), origin: segments[2].segment.origin, seq };
+  assert.deepEqual(historyOf(store, { after: third }), [true, ['4'], false]);
+  assert.deepEqual(historyOf(store, { before: third, direction: 'backward' }), [false, ['1', ''], true]);
+  assert.deepEqual(historyOf(store, { filter: { key: 'x', fromMs: 0 } })[1], ['1', '', '3', '4']);
+  assert.deepEqual(historyOf(store, { filter: { key: 'x', untilMs: 0 } })[1], []);
+  assert.deepEqual(historyOf(store, { filter: { key: 'x', author: 'bob' } })[1], []);
+  assert.deepEqual(historyOf(store, { filter: { key: 'none' } }), [false, [], false]);
+  for (const segment of [segments[1], segments[3]]) await erase(store, segment, segment.segment.firstSeq);
+  assert.deepEqual(historyOf(store), [false, ['1', '3'], false]);
 });

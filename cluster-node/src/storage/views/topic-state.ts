@@ -3,14 +3,14 @@
  * that it is not part of the state until another message has it. Only visible messages count. So nodes with the same messages have the same
  * state, whatever the order in which these arrived.
  *
- * The view also lists the older messages of each key: one of them becomes the newest if the newest is erased, and retention can find what newer
+ * The view also lists the older messages of each key: readers get its history from them, one of them becomes the newest if the newest is erased, and retention can find what newer
  * messages replaced.
  */
 import { equalBytes } from '@grapevine/shared/log/bytes.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import type { Batch } from '../store/batch.ts';
 import { unlessDamaged } from '../store/damage.ts';
-import type { KeyValueReader } from '../store/key-value.ts';
+import type { KeyRange, KeyValueReader } from '../store/key-value.ts';
 import { compareMessages, type PostedMessage, type TopicPlace } from './postings.ts';
 import {
   decodeNewest,
@@ -24,6 +24,7 @@ import {
   keyOfTopic,
   newestIn,
   newestKey,
+  olderBetween,
   olderIn,
   olderKey,
   olderOf,
@@ -116,53 +117,54 @@ export function isNewestOfKey(reader: KeyValueReader, entry: LocalEntry): boolea
   return newest !== undefined && compareMessages(newest, entry) === 0;
 }
 
-/** The visible messages of a key, newest first. */
-export function* walkKey(reader: KeyValueReader, key: KeyOfTopic): Generator<KeyedMessage> {
-  const newest = readNewest(reader, key);
-  if (newest !== undefined) yield newest;
-  for (const record of reader.range('meta', { ...olderOf(key), reverse: true })) yield decodePlaced(...record);
-}
-
 /** The visible messages that have the key of `entry` and come before it, newest first. */
 export function placesBefore(reader: KeyValueReader, entry: LocalEntry, limit: number): KeyedMessage[] {
   if (entry.key === undefined) return [];
-  const key = keyOfTopic(entry.topic, entry.key);
-  const places: KeyedMessage[] = [];
-  const range = { from: olderOf(key).from, to: olderKey(key, entry), reverse: true };
-  for (const record of reader.range('meta', range)) if (places.push(decodePlaced(...record)) === limit) break;
-  return places;
+  return walkKey(reader, keyOfTopic(entry.topic, entry.key), { forward: false, from: entry }).take(limit).toArray();
 }
 
-export interface StateWalk {
+/** In topic order after `from`, or in reverse order before it. */
+export interface Walk {
   readonly forward: boolean;
   /** Exclusive. */
   readonly from?: TopicPlace | undefined;
-  /** Only the newest message of this key. */
-  readonly key?: string | undefined;
 }
 
-/** The state of `topic` after `from` in topic order, or before it in reverse order. */
-export function* walkState(
-  reader: KeyValueReader,
-  topic: string,
-  { forward, from, key }: StateWalk,
-): Generator<PostedMessage> {
-  for (const message of key === undefined ? walkShown(reader, topic, forward, from) : shownOf(reader, topic, key)) {
-    const order = from === undefined ? 0 : compareMessages(message, from);
-    if (from === undefined || (forward ? order > 0 : order < 0)) yield message;
+/** The history of a key: all its visible messages, also those that end it. */
+export function* walkKey(reader: KeyValueReader, key: KeyOfTopic, walk: Walk): Generator<KeyedMessage> {
+  const newest = readNewest(reader, key);
+  if (newest === undefined) return;
+  const last = isAhead(newest, walk) ? [newest] : [];
+  if (!walk.forward) yield* last;
+  yield* walkRecords(reader, olderBetween(key, ...clocksOf(walk)), walk);
+  if (walk.forward) yield* last;
+}
+
+/** The state of `topic`; with `key`, only the newest message of that key. */
+export function* walkState(reader: KeyValueReader, topic: string, walk: Walk, key?: string): Generator<PostedMessage> {
+  if (key === undefined) yield* walkRecords(reader, shownBetween(topic, ...clocksOf(walk)), walk);
+  else yield* shownOf(reader, topic, key).filter((message) => isAhead(message, walk));
+}
+
+function* walkRecords(reader: KeyValueReader, range: KeyRange, walk: Walk): Generator<KeyedMessage> {
+  for (const record of reader.range('meta', { ...range, reverse: !walk.forward })) {
+    const message = decodePlaced(...record);
+    if (isAhead(message, walk)) yield message;
   }
 }
 
-/** Starts with the first message that has the clock value of `from`. */
-function* walkShown(
-  reader: KeyValueReader,
-  topic: string,
-  forward: boolean,
-  from: TopicPlace | undefined,
-): Generator<KeyedMessage> {
-  const hlc = from === undefined || from.hlc < 0n ? undefined : from.hlc;
-  const range = forward ? shownBetween(topic, hlc ?? 0n, maxHlc) : shownBetween(topic, 0n, hlc ?? maxHlc);
-  for (const record of reader.range('meta', { ...range, reverse: !forward })) yield decodePlaced(...record);
+/** The lowest and the highest clock value that a walk can reach. */
+function clocksOf({ forward, from }: Walk): [bigint, bigint] {
+  if (from === undefined) return [0n, maxHlc];
+  // The place before all messages has a negative one.
+  const hlc = from.hlc < 0n ? 0n : from.hlc;
+  return forward ? [hlc, maxHlc] : [0n, hlc];
+}
+
+function isAhead(message: TopicPlace, { forward, from }: Walk): boolean {
+  if (from === undefined) return true;
+  const order = compareMessages(message, from);
+  return forward ? order > 0 : order < 0;
 }
 
 function shownOf(reader: KeyValueReader, topic: string, key: string): readonly KeyedMessage[] {

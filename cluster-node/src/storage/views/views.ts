@@ -47,8 +47,8 @@ export interface Views {
    * One page of a topic. Returns an empty page for an unknown topic. Skips hidden duplicates (same author and idempotency
    * key).
    *
-   * With a filter for author or key, a page may have fewer items than requested, or none, and then has `stop`. `hasNext` and
-   * `hasPrevious` consider the filter's time range, but not its author and key. With `progress`, a page may also end early
+   * With a filter for author or headers, a page may have fewer items than requested, or none, and then has `stop`. `hasNext` and
+   * `hasPrevious` consider only the filter's key and time range. With `progress`, a page may also end early
    * with `stop`, if the unread messages are scattered among very many read ones.
    */
   page(query: PageQuery): Page;
