@@ -10,13 +10,16 @@
 
 import { errorFrom, type GrapevineError } from './client-error.ts';
 import { documents } from './documents.ts';
-import { draftOf, type Message, type MessageData, messageFrom, type PublishOptions } from './message.ts';
+import { draftOf, isBlob, type Message, type PublishOptions, readDraft } from './message.ts';
 import { Outbox, type OutboxOptions, type RefusedMessage } from './publishing/outbox.ts';
 import { Publisher } from './publishing/publisher.ts';
 import { type Copies, type Published, publishDrafts } from './publishing/publishing.ts';
 import type { Job } from './queues/job.ts';
 import { type GroupReport, type GroupSettings, Queue, type WorkOptions } from './queues/queue.ts';
+import { readMessage } from './reading/by-id.ts';
+import { type CountOptions, type MessageCount, readCount } from './reading/counts.ts';
 import { OwnReads } from './reading/own-reads.ts';
+import { type Page, type PageFilter, type PageOptions, readPage } from './reading/pages.ts';
 import {
   type Erasure,
   type LiveMessage,
@@ -35,14 +38,19 @@ export type { OutboxStorage } from './publishing/outbox-storage.ts';
 export { JobRejected, RetryLater } from './queues/job.ts';
 export type { TokenSource } from './transport/credentials.ts';
 export type {
+  CountOptions,
   Erasure,
   GroupReport,
   GroupSettings,
   Job,
   LiveMessage,
   Message,
+  MessageCount,
   Outbox,
   OutboxOptions,
+  Page,
+  PageFilter,
+  PageOptions,
   Published,
   PublishOptions,
   Queue,
@@ -74,42 +82,11 @@ export type PublishResult =
   | { readonly id: string; readonly idMayChange: boolean; readonly error?: undefined }
   | { readonly id?: undefined; readonly error: GrapevineError };
 
-export interface PageOptions {
-  /** The oldest messages, or the first ones after `after`. At most 100. */
-  readonly first?: number;
-  readonly after?: string;
-  /** The newest messages, or the last ones before `before`. At most 100. */
-  readonly last?: number;
-  readonly before?: string;
-  /** Only the newest message of each key, without keys that ended. */
-  readonly newestPerKey?: boolean;
+export interface EraseOptions {
+  /** Nodes that must have the erasure on disk before the call returns; 1 when absent. */
+  readonly acks?: number;
+  /** Ends the call. The message may have been erased. */
   readonly signal?: AbortSignal;
-}
-
-/** Messages of a topic, oldest first. */
-export interface Page<Body = unknown> {
-  readonly messages: readonly Message<Body>[];
-  readonly hasNextPage: boolean;
-  readonly hasPreviousPage: boolean;
-  /** Pass it as `after` to read what follows. */
-  readonly endCursor: string | undefined;
-  /** Pass it as `before` to read what comes before. */
-  readonly startCursor: string | undefined;
-  /** Pass it to `subscribe` as `since` to continue exactly where this page ended. */
-  readonly consistencyToken: string;
-}
-
-interface PageData {
-  readonly messages: {
-    readonly edges: readonly { readonly node: MessageData }[];
-    readonly pageInfo: {
-      readonly hasNextPage: boolean;
-      readonly hasPreviousPage: boolean;
-      readonly startCursor: string | null;
-      readonly endCursor: string | null;
-    };
-    readonly consistencyToken: string;
-  };
 }
 
 /** Opens nothing yet: connections are made when they are needed. */
@@ -119,6 +96,7 @@ export function connect(options: ConnectOptions): Grapevine {
 
 export class Grapevine {
   readonly #api: Api;
+  readonly #streams: Streams;
   readonly #subscriptions: Subscriptions;
   readonly #publisher: Publisher;
   readonly #reads: OwnReads;
@@ -128,17 +106,19 @@ export class Grapevine {
   constructor(options: ConnectOptions) {
     this.#api = new Api(options);
     this.#reads = new OwnReads(this.#api.coverage);
-    this.#subscriptions = new Subscriptions(this.#api, new Streams(this.#api, options.WebSocket));
+    this.#streams = new Streams(this.#api, options.WebSocket);
+    this.#subscriptions = new Subscriptions(this.#api, this.#streams);
     this.#publisher = new Publisher(this.#api, this.#subscriptions);
   }
 
   /**
-   * Publishes text, or another value as JSON. Retries safely: the message is stored once. Calls that are made at the same time share requests, and
+   * Publishes text, bytes (`Uint8Array` or `Blob`), or another value as JSON. Retries safely: the message is stored once. Calls that are made at the same time share requests, and
    * each has its own result.
    */
   async publish(topic: string, body: unknown, options: PublishCallOptions = {}): Promise<Published> {
     const { acks, requireAcks, signal, ...rest } = options;
-    return this.#publisher.publish(draftOf(topic, body, rest), { acks, requireAcks }, signal);
+    const draft = isBlob(body) ? await readDraft(topic, body, rest) : draftOf(topic, body, rest);
+    return this.#publisher.publish(draft, { acks, requireAcks }, signal);
   }
 
   /**
@@ -149,7 +129,7 @@ export class Grapevine {
     messages: readonly Publication[],
     { signal, ...copies }: Pick<PublishCallOptions, 'acks' | 'requireAcks' | 'signal'> = {},
   ): Promise<readonly PublishResult[]> {
-    const drafts = messages.map(({ topic, body, ...options }) => draftOf(topic, body, options));
+    const drafts = await Promise.all(messages.map(({ topic, body, ...options }) => readDraft(topic, body, options)));
     await unlessAborted(this.#subscriptions.started(), signal);
     const results = await publishDrafts(this.#api, drafts, copies, this.#call(signal));
     return results.map((result) =>
@@ -175,23 +155,39 @@ export class Grapevine {
     return this.#subscriptions.erasures(topic, options);
   }
 
-  /** A page of a topic. It includes everything that this client published before. */
-  async messages<Body = unknown>(topic: string, options: PageOptions = {}): Promise<Page<Body>> {
-    const { signal, ...selection } = options;
-    const { edges, pageInfo, consistencyToken } = await this.#reads.read(async (required, call) => {
-      const variables = { ...selection, topic, consistencyToken: required };
-      const { messages } = await this.#api.graphql<PageData>(documents.page, variables, call);
-      this.#api.coverage.add(messages.consistencyToken, required);
-      return messages;
-    }, this.#call(signal));
-    return {
-      messages: edges.map(({ node }) => messageFrom<Body>(node)),
-      hasNextPage: pageInfo.hasNextPage,
-      hasPreviousPage: pageInfo.hasPreviousPage,
-      startCursor: pageInfo.startCursor ?? undefined,
-      endCursor: pageInfo.endCursor ?? undefined,
-      consistencyToken,
-    };
+  /** A page of a topic. It includes everything that this client published before. With `filter: { key }`, it is the history of that key. */
+  async messages<Body = unknown>(topic: string, { signal, ...selection }: PageOptions = {}): Promise<Page<Body>> {
+    return this.#reads.read(
+      (consistencyToken, call) => readPage<Body>(this.#api, { ...selection, topic, consistencyToken }, call),
+      this.#call(signal),
+    );
+  }
+
+  /** How many messages of a topic follow a position, for example for a badge with the number of unread ones. */
+  async count(topic: string, { signal, ...position }: CountOptions = {}): Promise<MessageCount> {
+    return this.#reads.read(
+      (consistencyToken, call) => readCount(this.#api, { ...position, topic, consistencyToken }, call),
+      this.#call(signal),
+    );
+  }
+
+  /** The message with this id; undefined if there is none that this client may read. Throws `ERASED` if it was erased. */
+  async message<Body = unknown>(
+    id: string,
+    { signal }: Pick<PageOptions, 'signal'> = {},
+  ): Promise<Message<Body> | undefined> {
+    return this.#reads.read((required, call) => readMessage<Body>(this.#api, id, required, call), this.#call(signal));
+  }
+
+  /**
+   * Erases a message on all nodes, for good, and returns how many have the erasure on disk. Later reads of this client do not return the message.
+   * Retries safely. Throws `NOT_FOUND` if there is none that this client may erase.
+   */
+  async erase(id: string, { acks, signal }: EraseOptions = {}): Promise<{ readonly heldBy: number }> {
+    type Data = { readonly eraseMessage: { readonly heldBy: number; readonly consistencyToken: string } };
+    const { eraseMessage } = await this.#api.graphql<Data>(documents.erase, { id, acks }, this.#call(signal));
+    this.#api.coverage.add(eraseMessage.consistencyToken);
+    return { heldBy: eraseMessage.heldBy };
   }
 
   /**
@@ -244,6 +240,14 @@ export class Grapevine {
    */
   queue(group: string): Queue {
     return new Queue(this.#api, group, this.#closing.signal);
+  }
+
+  /**
+   * Asks the function for tokens now, for example because the user's permissions have changed. Later calls use the new token, and subscriptions
+   * continue with it. If the function fails, this throws, and the old token stays in use.
+   */
+  async renewToken(): Promise<void> {
+    this.#streams.useToken(await this.#api.credentials.renew());
   }
 
   /** Ends all subscriptions, stops sending from outboxes, and lets workers finish their jobs. */

@@ -5,18 +5,15 @@
  */
 import { messageFields } from './message.ts';
 
-/** The command line and the console also show the place of a message in its log. */
+/** With the place of a message in its log, which the command line and the console show. */
 const placedFields = `${messageFields} origin seq`;
 
-const page = (fields: string): string => `query (
-  $topic: String!, $first: Int, $after: String, $last: Int, $before: String, $newestPerKey: Boolean, $consistencyToken: String
-) {
-  messages(
-    topic: $topic, first: $first, after: $after, last: $last, before: $before, newestPerKey: $newestPerKey, consistencyToken: $consistencyToken
-  ) {
-    edges { node { ${fields} } }
-    pageInfo { hasNextPage hasPreviousPage startCursor endCursor }
-    consistencyToken } }`;
+const pageVariables =
+  '$topic: String!, $first: Int, $after: String, $last: Int, $before: String, $newestPerKey: Boolean, $consistencyToken: String';
+const pageArguments =
+  'topic: $topic, first: $first, after: $after, last: $last, before: $before, newestPerKey: $newestPerKey, consistencyToken: $consistencyToken';
+const pageOf = (fields: string): string =>
+  `edges { node { ${fields} } } pageInfo { hasNextPage hasPreviousPage startCursor endCursor } consistencyToken`;
 
 const messageAdded = (
   fields: string,
@@ -27,8 +24,18 @@ export const documents = {
   /** Shows whether the server can be reached and accepts the token. */
   ping: '{ __typename }',
 
-  page: page(messageFields),
-  placedPage: page(placedFields),
+  page: `query (${pageVariables}) { messages(${pageArguments}) { ${pageOf(messageFields)} } }`,
+  placedPage: `query (${pageVariables}) { messages(${pageArguments}) { ${pageOf(placedFields)} } }`,
+  /** The argument `filter` adds to the cost of a query, even without a value. */
+  filteredPage: `query (${pageVariables}, $filter: MessageFilter) {
+  messages(${pageArguments}, filter: $filter) { ${pageOf(messageFields)} } }`,
+
+  count: `query ($topic: String!, $after: String, $since: String, $consistencyToken: String) {
+  messageCount(topic: $topic, after: $after, since: $since, consistencyToken: $consistencyToken) { count exact } }`,
+
+  placedMessage: `query ($id: ID!) { message(id: $id) { ${placedFields} } }`,
+
+  erase: 'mutation ($id: ID!, $acks: Int) { eraseMessage(id: $id, acks: $acks) { heldBy consistencyToken } }',
 
   /** The position at which a subscription to new messages starts. */
   present: `query ($topic: String!, $consistencyToken: String) {

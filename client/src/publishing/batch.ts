@@ -1,7 +1,7 @@
-import { errorFrom, GrapevineError } from '../client-error.ts';
+import { errorFrom, type GrapevineError } from '../client-error.ts';
 import type { Draft } from '../message.ts';
 import type { Api } from '../transport/api.ts';
-import { TransportError } from '../transport/json-request.ts';
+import { isTooLarge } from '../transport/json-request.ts';
 import { reasonOf, retryForMs } from '../transport/retry.ts';
 import { whenAborted } from '../transport/when-aborted.ts';
 import { charactersPerRequest, itemsPerRequest, type Published, resultsIn } from './publishing.ts';
@@ -132,9 +132,4 @@ export class Batch {
   #stillOpen(publishes: readonly Publish[]): Publish[] {
     return publishes.filter((publish) => this.#open.has(publish));
   }
-}
-
-function isTooLarge(error: unknown): boolean {
-  if (error instanceof TransportError) return error.status === 413;
-  return error instanceof GrapevineError && error.code === 'PAYLOAD_TOO_LARGE';
 }

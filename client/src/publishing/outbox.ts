@@ -1,7 +1,8 @@
 import { errorFrom, type GrapevineError } from '../client-error.ts';
-import { type Draft, draftOf, type PublishOptions } from '../message.ts';
+import { type Draft, draftOf, isBlob, type PublishOptions, readDraft } from '../message.ts';
 import type { Subscriptions } from '../reading/subscriptions.ts';
 import type { Api } from '../transport/api.ts';
+import { isTooLarge } from '../transport/json-request.ts';
 import { pause, pauseMs } from '../transport/retry.ts';
 import { browserStorage, type OutboxStorage } from './outbox-storage.ts';
 import { charactersPerRequest, itemsPerRequest, publishDrafts } from './publishing.ts';
@@ -68,7 +69,7 @@ export class Outbox {
 
   /** Resolves once the message is stored on this device. It is sent in the background. */
   async publish(topic: string, body: unknown, options: PublishOptions = {}): Promise<void> {
-    const draft = draftOf(topic, body, options);
+    const draft = isBlob(body) ? await readDraft(topic, body, options) : draftOf(topic, body, options);
     this.#lastPlace = Math.max(this.#lastPlace + 1, Date.now() * 1_000);
     const place = String(this.#lastPlace).padStart(placeDigits, '0');
     // The key at the end tells apart what two tabs store in the same moment.
@@ -120,7 +121,11 @@ export class Outbox {
     if (stored.length === 0 || signal.aborted) return false;
     const items = stored.map(({ draft }) => draft);
     await this.#subscriptions.started();
-    const results = await publishDrafts(this.#api, items, {}, { signal, retryForMs: 0 });
+    const results = await publishDrafts(this.#api, items, {}, { signal, retryForMs: 0 }).catch((error: unknown) => {
+      // A large message is sent alone. If not even that fits into a request, it must not hold up the others for ever.
+      if (items.length === 1 && isTooLarge(error)) return [{ id: undefined, error }];
+      throw error;
+    });
     let failure: GrapevineError | undefined;
     for (const [i, { key, draft }] of stored.entries()) {
       const { id, error } = results[i] ?? {};

@@ -59,6 +59,13 @@ export function combineTokens(a: string | undefined, b: string): string {
   return encode(merged);
 }
 
+/** A token that covers entry `seq` of a log, and those before it. `origin` is in hex. */
+export function tokenOfPlace(origin: string, seq: number): string {
+  const bytesOfHex = (hex: string): string =>
+    hex.replace(/../g, (pair) => String.fromCharCode(Number.parseInt(pair, 16)));
+  return encode(new Map([[bytesOfHex(origin), bytesOfHex((seq + 1).toString(16).padStart(12, '0'))]]));
+}
+
 /** A token with the origins of which `token` covers more than `other`; undefined if there are none. */
 function beyond(token: string, other: string): string | undefined {
   const sizes = sizesOf(token);

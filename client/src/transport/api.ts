@@ -68,8 +68,19 @@ export class Api {
   }
 
   /** Returns the data of a GraphQL query or mutation. Throws `GrapevineError`. */
-  async graphql<Data>(query: string, variables: object, options: CallOptions): Promise<Data> {
-    const call: Call = { method: 'POST', path: graphqlPath, body: { query, variables }, errorIn: graphqlErrorIn };
+  async graphql<Data>(
+    query: string,
+    variables: object,
+    options: CallOptions,
+    headers: Call['headers'] = {},
+  ): Promise<Data> {
+    const call: Call = {
+      method: 'POST',
+      path: graphqlPath,
+      body: { query, variables },
+      headers,
+      errorIn: graphqlErrorIn,
+    };
     const { data } = ((await this.call(call, options)) ?? {}) as { data?: Data | null };
     if (data === undefined || data === null) throw new GrapevineError('UPSTREAM_FAILED', 'The response has no data.');
     return data;
@@ -109,12 +120,12 @@ export class Api {
         response = await this.#send(call, token, options);
         return this.#checked(call, response, mayRenew);
       } catch (error) {
-        const code = error instanceof GrapevineError ? error.code : undefined;
-        if (code === 'FORBIDDEN' && mayRenew) {
+        if (!(error instanceof GrapevineError)) throw error;
+        if (error.code === 'FORBIDDEN' && mayRenew) {
           if (await this.replaceToken(token, signal)) continue;
           if (response !== undefined) return this.#checked(call, response, false);
         }
-        if (code !== 'UNAUTHENTICATED' && code !== 'REVOKED') throw error;
+        if (error.code !== 'UNAUTHENTICATED' && error.code !== 'REVOKED') throw error;
         const hasExpired = isLongPoll && credentials.isRenewable && Date.now() - sentMs >= refusedLaterMs;
         if (!mayRenew && !hasExpired) throw error;
         credentials.discard(token);

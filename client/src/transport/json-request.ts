@@ -51,6 +51,12 @@ export class TransportError extends GrapevineError {
   }
 }
 
+/** Whether the gateway, an API or a proxy in front of them refused a request for its size. */
+export function isTooLarge(error: unknown): error is GrapevineError {
+  if (error instanceof TransportError) return error.status === 413;
+  return error instanceof GrapevineError && error.code === 'PAYLOAD_TOO_LARGE';
+}
+
 /**
  * Sends one request and returns the JSON of its response; undefined for status 204. Throws `GrapevineError` for an error status, and the reason of
  * `signal` when that is aborted.

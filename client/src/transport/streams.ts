@@ -30,6 +30,10 @@ export class Streams {
   readonly #api: Api;
   readonly #socket: SocketSource | undefined;
   #connections: LiveConnection[] = [];
+  /** The token with which they were opened. */
+  #token: string | undefined;
+  /** For each open stream, a function that makes it return. */
+  readonly #interrupts = new Set<() => void>();
   #reconnecting: Reconnection | undefined;
   #reconnects = 0;
   #connectedMs = 0;
@@ -45,31 +49,38 @@ export class Streams {
     throw new TypeError('This platform has no WebSocket. Pass one to connect(), for example that of the package ws.');
   }
 
+  /** A connection keeps the permissions of its token. So if `token` is another one, all streams return, and their readers open them again. */
+  useToken(token: string): void {
+    if (token === this.#token) return;
+    this.#token = token;
+    this.#connections = [];
+    for (const interrupt of this.#interrupts) interrupt();
+  }
+
   /**
-   * Yields the data of a subscription's results, those that wait together in one list. If too many wait, it ends the subscription, and returns once
-   * they are read. Throws `GrapevineError` when the subscription ends for another reason, and the reason of `signal` when that is aborted.
+   * Yields the data of a subscription's results, those that wait together in one list. If too many wait or the token changes, it ends the
+   * subscription, and returns once they are read. Throws `GrapevineError` when the subscription ends for another reason, and the reason of `signal`
+   * when that is aborted. With `mayRenew`, a subscription that is forbidden from the start is tried once more with a new token.
    */
   async *read<Data>(
     query: string,
     variables: object,
     signal: AbortSignal,
     onConnected?: () => void,
+    mayRenew = true,
   ): AsyncGenerator<readonly Data[], void> {
     let waiting: Data[] = [];
     let characters = 0;
     let ending: { readonly error?: GrapevineError } | undefined;
     let wake = (): void => undefined;
-    const access = await this.#access(signal);
+    const [Socket, token] = await this.#access(signal);
     // Nothing waits between finding room on a connection and taking it, or others would take the same room.
-    const connection = this.#connection(access);
+    const connection = this.#connection([Socket, token]);
     const stop = connection.subscribe(query, variables, {
       next: (data, size) => {
         waiting.push(data as Data);
         characters += size;
-        if (waiting.length >= maxWaiting || characters >= maxWaitingCharacters) {
-          ending = {};
-          stop();
-        }
+        if (waiting.length >= maxWaiting || characters >= maxWaitingCharacters) interrupt();
         wake();
       },
       end: (error = new GrapevineError('UNAVAILABLE', 'The server ended the subscription.')) => {
@@ -79,11 +90,14 @@ export class Streams {
     });
     connection.ready.then(onConnected, () => undefined);
     // Stops at once, because the reader may not ask for another result.
-    const abort = (): void => {
+    const interrupt = (): void => {
+      this.#interrupts.delete(interrupt);
+      ending ??= {};
       stop();
       wake();
     };
-    signal.addEventListener('abort', abort);
+    this.#interrupts.add(interrupt);
+    signal.addEventListener('abort', interrupt);
     try {
       for (;;) {
         if (signal.aborted) throw reasonOf(signal);
@@ -91,20 +105,24 @@ export class Streams {
           const results = waiting;
           waiting = [];
           characters = 0;
+          mayRenew = false;
           yield results;
         } else if (ending === undefined) {
           await new Promise<void>((resolve) => {
             wake = resolve;
           });
         } else {
-          if (ending.error === undefined) return;
-          throw ending.error;
+          break;
         }
       }
     } finally {
-      signal.removeEventListener('abort', abort);
-      stop();
+      signal.removeEventListener('abort', interrupt);
+      interrupt();
     }
+    const { error } = ending;
+    if (error === undefined) return;
+    if (!(error.code === 'FORBIDDEN' && mayRenew && (await this.#api.replaceToken(token, signal)))) throw error;
+    yield* this.read(query, variables, signal, onConnected, false);
   }
 
   /** Resolves when there is a connection again. All subscriptions wait for the same attempts, which end with the last of them. */
@@ -151,6 +169,7 @@ export class Streams {
 
   /** Returns a connection with room for a subscription, if necessary a new one. */
   #connection([Socket, token]: Access): LiveConnection {
+    this.useToken(token);
     this.#connections = this.#connections.filter(({ isLost }) => !isLost);
     const open = this.#connections.find(({ hasRoom }) => hasRoom);
     if (open !== undefined) return open;

@@ -1,0 +1,24 @@
+import { documents } from '../documents.ts';
+import { type Message, type MessageData, messageFrom } from '../message.ts';
+import type { Api, CallOptions } from '../transport/api.ts';
+import { tokenOfPlace } from './consistency.ts';
+
+interface PlacedMessageData extends MessageData {
+  readonly origin: string;
+  readonly seq: number;
+}
+
+/** Reads a message at a node that has everything that `required` covers, and makes later reads of this client include it. */
+export async function readMessage<Body>(
+  api: Api,
+  id: string,
+  required: string | undefined,
+  options: CallOptions,
+): Promise<Message<Body> | undefined> {
+  type Data = { readonly message: PlacedMessageData | null };
+  const headers = required === undefined ? {} : { 'grapevine-consistency': required };
+  const { message } = await api.graphql<Data>(documents.placedMessage, { id }, options, headers);
+  if (message === null) return undefined;
+  api.coverage.add(tokenOfPlace(message.origin, message.seq));
+  return messageFrom<Body>(message);
+}

@@ -1,0 +1,79 @@
+import { documents } from '../documents.ts';
+import { type Message, type MessageData, messageFrom } from '../message.ts';
+import type { MessageFilter } from '../message-filter.ts';
+import type { Api, CallOptions } from '../transport/api.ts';
+
+/**
+ * A node finds `key` and times by an index. For `author` and `headers` it examines about 500 messages for each page, which can then have fewer
+ * messages than requested, or none, although more follow.
+ */
+export interface PageFilter extends MessageFilter {
+  /** The earliest `createdAt`, inclusive. */
+  readonly from?: Date | undefined;
+  /** The latest `createdAt`, exclusive. */
+  readonly until?: Date | undefined;
+}
+
+export interface PageOptions {
+  /** The oldest messages, or the first ones after `after`. At most 100. */
+  readonly first?: number;
+  readonly after?: string;
+  /** The newest messages, or the last ones before `before`. At most 100. */
+  readonly last?: number;
+  readonly before?: string;
+  /** Only the newest message of each key, without keys that ended. */
+  readonly newestPerKey?: boolean;
+  readonly filter?: PageFilter;
+  readonly signal?: AbortSignal;
+}
+
+/** Messages of a topic, oldest first. */
+export interface Page<Body = unknown> {
+  readonly messages: readonly Message<Body>[];
+  readonly hasNextPage: boolean;
+  readonly hasPreviousPage: boolean;
+  /** Pass it as `after` to read what follows. */
+  readonly endCursor: string | undefined;
+  /** Pass it as `before` to read what comes before. */
+  readonly startCursor: string | undefined;
+  /** Pass it to `subscribe` as `since` to continue exactly where this page ended. */
+  readonly consistencyToken: string;
+}
+
+interface PageVariables extends Omit<PageOptions, 'signal'> {
+  readonly topic: string;
+  readonly consistencyToken: string | undefined;
+}
+
+interface PageData {
+  readonly messages: {
+    readonly edges: readonly { readonly node: MessageData }[];
+    readonly pageInfo: {
+      readonly hasNextPage: boolean;
+      readonly hasPreviousPage: boolean;
+      readonly startCursor: string | null;
+      readonly endCursor: string | null;
+    };
+    readonly consistencyToken: string;
+  };
+}
+
+/** Reads a page, and makes later reads of this client include it. Throws `TypeError` for an invalid date. */
+export async function readPage<Body>(api: Api, variables: PageVariables, options: CallOptions): Promise<Page<Body>> {
+  const { filter } = variables;
+  for (const name of ['from', 'until'] as const) {
+    // JSON has null for an invalid date, which would select all times.
+    if (Number.isNaN(filter?.[name]?.valueOf())) throw new TypeError(`Expected a valid Date as filter.${name}.`);
+  }
+  const document = filter === undefined ? documents.page : documents.filteredPage;
+  const { edges, pageInfo, consistencyToken } = (await api.graphql<PageData>(document, variables, options)).messages;
+  api.coverage.add(consistencyToken, variables.consistencyToken);
+  return {
+    messages: edges.map(({ node }) => messageFrom<Body>(node)),
+    hasNextPage: pageInfo.hasNextPage,
+    hasPreviousPage: pageInfo.hasPreviousPage,
+    startCursor: pageInfo.startCursor ?? undefined,
+    endCursor: pageInfo.endCursor ?? undefined,
+    consistencyToken,
+  };
+}
