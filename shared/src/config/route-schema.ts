@@ -300,6 +300,22 @@ const defaultRoutes: RouteInput[] = [
   ),
   // With a cache, a request that joined another client's identical one could wait twice as long.
   { ...mobileApi, name: 'mobile-sync', path: '/mobile/v1/sync', engine: 'proxy', cache: false, longPoll: true },
+  {
+    ...mobileCalls,
+    name: 'mobile-signals',
+    path: '/mobile/v1/topics/{topic}/signals',
+    methods: [...pages],
+    engine: 'proxy',
+    longPoll: true,
+    scopes: only(operations.readPage.scope),
+  },
+  // DELETE leaves a topic, and erases nothing.
+  {
+    ...mobileCalls,
+    name: 'mobile-presence',
+    path: '/mobile/v1/topics/{topic}/presence/{session}',
+    scopes: only(operations.publish.scope),
+  },
   { ...mobileApi, name: 'mobile-topic', path: '/mobile/v1/topics/{topic}/**' },
   schemasApi,
   { ...schemasApi, name: 'mobile-schema', path: '/mobile/v1/schemas/{pattern}/**' },
@@ -311,6 +327,9 @@ const defaultRoutes: RouteInput[] = [
   calls('service-messages', '/grapevine.v1.Messages/**', only(operations.readPage.scope)),
   { ...calls('service-lease', '/grapevine.v1.Queues/Lease', only(operations.lease.scope)), longPoll: true },
   calls('service-queues', '/grapevine.v1.Queues/**', only(operations.lease.scope)),
+  calls('service-signal', '/grapevine.v1.Presence/SendSignal', only(operations.publish.scope)),
+  calls('service-join', '/grapevine.v1.Presence/Join', only(operations.publish.scope)),
+  calls('service-presence', '/grapevine.v1.Presence/**', only(operations.readPage.scope)),
   calls('service-cluster', '/grapevine.v1.Cluster/**', only(operations.heads.scope)),
   calls('service-health', '/grpc.health.v1.Health/**', 'public'),
   calls('service-reflection', '/grpc.reflection.v1.ServerReflection/**', 'public'),

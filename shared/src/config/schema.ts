@@ -7,6 +7,7 @@ import { archive } from './archive-schema.ts';
 import { bridge } from './bridge-schema.ts';
 import { baseUrl, file, host, hostPort, largestRequestBytes, nodeHost, port, tls } from './fields.ts';
 import { gateway } from './gateway-schema.ts';
+import { presenceSchema } from './presence-schema.ts';
 import { registry } from './registry-schema.ts';
 import { webhooks } from './webhooks-schema.ts';
 
@@ -375,6 +376,7 @@ export const configSchema = z.strictObject({
   bffWeb,
   bffMobile,
   bffService,
+  presence: presenceSchema,
   gateway,
   webhooks,
   bridge,
