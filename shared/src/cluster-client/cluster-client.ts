@@ -24,6 +24,7 @@ import { PulledEvents } from './feeds/pulled-events.ts';
 import type { ErasureEvent, MessageEvent, SubscriptionRequest } from './feeds/subscription.ts';
 import { OwnWrites } from './own-writes.ts';
 import { QueueCalls } from './queue-calls.ts';
+import { RelayCalls } from './relay-calls.ts';
 import { foundIn } from './responses.ts';
 import { type Sighting, sightings } from './sightings.ts';
 import { TopicChanges } from './topic-changes.ts';
@@ -69,6 +70,8 @@ export class ClusterClient implements Stoppable {
   readonly name = 'cluster client';
   /** The subscriptions of this process. */
   readonly feeds: Feeds;
+  /** For signals and presence. */
+  readonly relays: RelayCalls;
   readonly #source: FeedSource;
   readonly #queues: QueueCalls;
   readonly #calls: ClusterCalls;
@@ -77,6 +80,7 @@ export class ClusterClient implements Stoppable {
   constructor(options: CallsOptions) {
     this.#calls = new ClusterCalls(options);
     this.#queues = new QueueCalls(this.#calls);
+    this.relays = new RelayCalls(this.#calls);
     this.#source = clusterSource(this.#calls);
     this.feeds = new Feeds({ source: this.#source, clock: options.clock });
   }
