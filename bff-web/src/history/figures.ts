@@ -46,22 +46,24 @@ export interface Breaker {
   readonly state: 'closed' | 'half-open' | 'open';
 }
 
-/** Milliseconds between two samples. A scrape takes a node about a millisecond. */
-export const sampleMs = 5_000;
-/** Samples of 15 minutes, about 1 KiB each. For longer periods, operators use Prometheus. */
+/** For longer periods, operators use Prometheus. */
+const keptMs = 15 * 60_000;
+/** Samples of that time at the highest rate, about 1 KiB each. */
 const maxSamples = 180;
 
 /** Stores the last samples, oldest first. */
 export class FigureRing {
-  readonly #samples: Figures[] = [];
+  /** How often samples have been read. */
+  reads = 0;
+  #samples: readonly Figures[] = [];
 
   add(sample: Figures): void {
-    this.#samples.push(sample);
-    if (this.#samples.length > maxSamples) this.#samples.shift();
+    this.#samples = [...this.#samples.filter(({ atMs }) => atMs > sample.atMs - keptMs), sample].slice(-maxSamples);
   }
 
   /** Returns samples whose interval ended after `sinceMs`. */
   since(sinceMs: number): readonly Figures[] {
+    this.reads++;
     return this.#samples.filter(({ atMs }) => atMs > sinceMs);
   }
 }

@@ -9,7 +9,7 @@ import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import { Exposition, type ProcessScrape } from './exposition.ts';
-import { type FigureRing, sampleMs } from './figures.ts';
+import type { FigureRing } from './figures.ts';
 import { gatewayFigures } from './gateway-figures.ts';
 import type { GatewayMetrics } from './gateway-metrics.ts';
 import { nodeFigures } from './node-figures.ts';
@@ -23,6 +23,10 @@ export interface SamplerOptions {
 
 /** Milliseconds until the first sample: short, so that a console that is opened at the start of the cluster soon has data. */
 const firstSampleMs = 1_000;
+/** Milliseconds between two samples while they are being read. */
+const sampleMs = 5_000;
+/** The same after they have not been read for this long. Samples would otherwise be a quarter of all work in an idle cluster. */
+const unreadSampleMs = 60_000;
 /** Timeout for the metrics of one process in milliseconds. Slower processes are missing in the sample. */
 const scrapeMs = 2_000;
 
@@ -39,6 +43,8 @@ export class Sampler implements Stoppable {
   readonly #options: SamplerOptions;
   readonly #ended = new AbortController();
   readonly #running: Promise<void>;
+  /** The reads of the ring when they last grew. */
+  #lastRead = { count: 0, atMs: Number.NEGATIVE_INFINITY };
 
   constructor(options: SamplerOptions) {
     this.#options = options;
@@ -53,16 +59,23 @@ export class Sampler implements Stoppable {
   async #sample(): Promise<void> {
     const { signal } = this.#ended;
     let before = await this.#scrape();
-    let waitMs = firstSampleMs;
+    await pause(firstSampleMs, signal);
     while (!signal.aborted) {
-      await pause(waitMs, signal);
-      waitMs = sampleMs;
-      if (signal.aborted) return;
       const [now, verdict] = await Promise.all([this.#scrape(), this.#verdict()]);
       const seconds = (now.monotonicMs - before.monotonicMs) / 1_000;
       const gateway = gatewayFigures(before.gateways, now.gateways, seconds);
       this.#options.ring.add({ atMs: now.atMs, verdict, ...nodeFigures(before.nodes, now.nodes, seconds), gateway });
       before = now;
+      await this.#waitForNextSample();
+    }
+  }
+
+  async #waitForNextSample(): Promise<void> {
+    const { ring, clock } = this.#options;
+    for (let waitedMs = 0; waitedMs < unreadSampleMs && !this.#ended.signal.aborted; waitedMs += sampleMs) {
+      await pause(sampleMs, this.#ended.signal);
+      if (ring.reads > this.#lastRead.count) this.#lastRead = { count: ring.reads, atMs: clock.monotonicMs() };
+      if (clock.monotonicMs() - this.#lastRead.atMs < unreadSampleMs) return;
     }
   }
 

@@ -42,7 +42,8 @@ const ClusterType = builder.objectRef<ClusterSnapshot>('Cluster').implement({
     nodes: t.field({ type: [ClusterNodeType], resolve: async (snapshot) => [...(await snapshot.report()).nodes] }),
     figures: t.field({
       type: [FiguresType],
-      description: 'Statistics of the last 15 minutes, in intervals of a few seconds, oldest first.',
+      description:
+        'Statistics of the last 15 minutes, oldest first. Their intervals are 5 s while they are being read, otherwise a minute.',
       args: { since: t.arg({ type: 'DateTime', description: 'Only intervals after this time.' }) },
       resolve: (_look, { since }, { figures }) => [...figures.since(since?.getTime() ?? 0)],
     }),
