@@ -28,7 +28,7 @@ export interface ScrubberParts {
   readonly options: ScrubOptions;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Returns the number of commits so far. While clients and peers cause new ones, the scrub runs at a quarter of its rate. */
+  /** Returns the number of commits so far. While clients and peers cause many, the scrub runs at a quarter of its rate. */
   readonly commits: () => number;
 }
 
@@ -43,9 +43,11 @@ const [lookUpCost, countCost] = [4_096, 64];
 const lookUpShare = 16;
 /** Bytes in one page of an index. */
 const pageCost = 4_096;
-/** Shorter pauses are added up, in milliseconds, because timers are not more precise. */
-const minPauseMs = 5;
+/** Shorter pauses are added up, in milliseconds: checks in a row find their code and data in the processor's caches. */
+const minPauseMs = 500;
 const busyFactor = 4;
+/** A node is busy with a commit in every period of this many milliseconds, on average. */
+const busyCommitMs = 50;
 /** Reported places that wait for a check. The next pass would find any others. */
 const maxSuspects = 64;
 /** Least time between two full checks of a log that readers report, in milliseconds. */
@@ -55,7 +57,7 @@ const retryMs = { first: 1_000, max: 60_000 } as const;
 
 /**
  * Continuously checks all logs, quarantines damaged segments, fetches them from peers, and corrects views that do not match
- * the logs. Works in slices of one segment and pauses in between to keep to its rate. Damage that readers report is checked
+ * the logs. Other work can run after each segment, and pauses keep the scrub to its rate. Damage that readers report is checked
  * first, without pauses.
  */
 export class Scrubber implements Stoppable {
@@ -72,8 +74,8 @@ export class Scrubber implements Stoppable {
   #segmentsChecked = 0;
   #looksUpAll = false;
   #owedMs = 0;
-  /** Commits at the last pause. */
-  #commits = 0;
+  /** When the last pause began, and the commits until then. */
+  #paused: { readonly atMs: number; readonly commits: number };
   #wake = Promise.withResolvers<void>();
   #retryMs: number = retryMs.first;
   #retryAtMs = Number.NEGATIVE_INFINITY;
@@ -82,6 +84,7 @@ export class Scrubber implements Stoppable {
   constructor(parts: ScrubberParts) {
     this.#parts = parts;
     this.counts = parts.repairer.counts;
+    this.#paused = { atMs: parts.clock.monotonicMs(), commits: 0 };
     parts.store.onDamage((damage) => this.suspect(damage));
   }
 
@@ -248,13 +251,13 @@ export class Scrubber implements Stoppable {
   }
 
   async #throttle(bytes: number): Promise<void> {
-    const { options, commits } = this.#parts;
-    const before = this.#commits;
-    this.#commits = commits();
-    const factor = this.#commits > before ? busyFactor : 1;
-    this.#owedMs += (factor * 1_000 * Math.max(bytes, minCost)) / options.bytesPerSecond;
+    const { options, commits, clock } = this.#parts;
+    this.#owedMs += (1_000 * Math.max(bytes, minCost)) / options.bytesPerSecond;
     if (this.#owedMs < minPauseMs) return await nextTurn();
-    const owedMs = this.#owedMs;
+    const before = this.#paused;
+    this.#paused = { atMs: clock.monotonicMs(), commits: commits() };
+    const isBusy = (this.#paused.commits - before.commits) * busyCommitMs > this.#paused.atMs - before.atMs;
+    const owedMs = this.#owedMs * (isBusy ? busyFactor : 1);
     this.#owedMs = 0;
     await this.#pause(owedMs);
   }
