@@ -5,6 +5,7 @@ import type { ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
 import type { BffRequest } from '@grapevine/shared/http/bff-server.ts';
 import type { Scope } from '@grapevine/shared/identity/scopes.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Presence } from '@grapevine/shared/presence/presence.ts';
 import type { z } from 'zod';
 import type { Reply } from './reply.ts';
 import type { UnchangedPages } from './unchanged-pages.ts';
@@ -46,6 +47,7 @@ export interface Call<Query, Body> {
 
 export interface EndpointPorts {
   readonly cluster: ClusterClient;
+  readonly presence: Presence;
   /** Wakes long polls. */
   readonly changes: TopicChanges;
   readonly clock: Clock;

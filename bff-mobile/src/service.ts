@@ -23,6 +23,8 @@ export async function startMobileService(config: Config, logger: Logger): Promis
   const http = await listen(server, { name: serviceName, host, port, portFlag, drainMs, idleGraceMs });
   opened.defer(() => http.stop());
   opened.defer(() => changes.stop());
+  // Ends long polls for signals.
+  opened.defer(() => bff.presence.stop());
   const running = opened.move();
   return {
     parts: [{ name: serviceName, stop: () => running.disposeAsync() }],

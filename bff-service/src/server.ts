@@ -9,6 +9,7 @@ import { createInternalServer } from '@grapevine/shared/http/tls-server.ts';
 import type { IdentityVerifier } from '@grapevine/shared/identity/identity.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
+import type { Presence } from '@grapevine/shared/presence/presence.ts';
 import { traceRequests } from '@grapevine/shared/telemetry/tracing/trace-requests.ts';
 import type { Tracing } from '@grapevine/shared/telemetry/tracing/tracing.ts';
 import type { Logger } from 'pino';
@@ -16,12 +17,14 @@ import type { Registry } from 'prom-client';
 import { clusterService } from './cluster/service.ts';
 import { Cluster } from './generated/grapevine/v1/cluster_pb.ts';
 import { Messages } from './generated/grapevine/v1/messages_pb.ts';
+import { Presence as PresenceService } from './generated/grapevine/v1/presence_pb.ts';
 import { Queues } from './generated/grapevine/v1/queues_pb.ts';
 import { Health } from './generated/grpc/health/v1/health_pb.ts';
 import { ServerReflection } from './generated/grpc/reflection/v1/reflection_pb.ts';
 import { healthService } from './health.ts';
 import { messagesService } from './messages/service.ts';
 import type { StreamPorts } from './messages/stream-ports.ts';
+import { presenceService } from './presence/service.ts';
 import { queuesService } from './queues/service.ts';
 import { reflectionService } from './reflection.ts';
 import { observeCalls } from './rpc/observe-calls.ts';
@@ -34,6 +37,7 @@ export interface ServerLimits extends Pick<StreamPorts, 'heartbeatMs' | 'slowRea
 
 export interface ServerPorts {
   readonly cluster: ClusterClient;
+  readonly presence: Presence;
   /** Verifies identity headers from the gateway. */
   readonly verifier: IdentityVerifier;
   readonly clock: Clock;
@@ -63,15 +67,19 @@ export interface RpcServer {
 export function createRpcServer(ports: ServerPorts): RpcServer {
   const { cluster, verifier, clock, logger, registry, limits } = ports;
   const publicServices = new Set([Health.typeName, ServerReflection.typeName]);
-  const services = new Set([Messages.typeName, Queues.typeName, Cluster.typeName]);
+  const services = new Set([Messages.typeName, Queues.typeName, PresenceService.typeName, Cluster.typeName]);
   const serveCall = rpcHandler({
     routes: (router) => {
       router
         .service(Messages, messagesService({ ...ports, ...limits }))
         .service(Queues, queuesService({ ...ports, ...limits }))
+        .service(PresenceService, presenceService({ ...ports, ...limits }))
         .service(Cluster, clusterService(cluster))
         .service(Health, healthService({ ...ports, services }))
-        .service(ServerReflection, reflectionService([Messages, Queues, Cluster, Health, ServerReflection]));
+        .service(
+          ServerReflection,
+          reflectionService([Messages, Queues, PresenceService, Cluster, Health, ServerReflection]),
+        );
     },
     publicServices,
     // Many tools still ask for the earlier version. It differs only in its name.

@@ -18,7 +18,7 @@ import { WebMetrics } from './metrics.ts';
 import { WebSockets } from './subscriptions/web-sockets.ts';
 
 export interface WebServerOptions
-  extends Pick<YogaParts, 'cluster' | 'figures' | 'gateways' | 'changes' | 'config'>,
+  extends Pick<YogaParts, 'cluster' | 'presence' | 'figures' | 'gateways' | 'changes' | 'config'>,
     RequestObservers {
   /** Verifies identity headers from the gateway, for the audience `bff`. */
   readonly verifier: IdentityVerifier;

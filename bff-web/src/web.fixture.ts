@@ -12,6 +12,7 @@ import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { createLogger } from '@grapevine/shared/telemetry/logging.ts';
 import { createMetrics } from '@grapevine/shared/telemetry/metrics.ts';
+import { presenceOf } from '@grapevine/test/fixtures/bff-parts.ts';
 import { type FakeCluster, startFakeCluster } from '@grapevine/test/fixtures/fake-node.ts';
 import { graphqlPath } from './graphql/yoga.ts';
 import { FigureRing } from './history/figures.ts';
@@ -71,11 +72,13 @@ export async function startWeb(
   const changes = client.followChanges();
   // Keeps the stream open, so that tests can wait for it.
   changes.watch(new Set(['unused']));
+  const presence = presenceOf(client, registry);
   const figures = new FigureRing();
   const destination = { write: (line: string) => logged.push(JSON.parse(line)) };
   const http = await startWebServer(
     {
       cluster: client,
+      presence,
       figures,
       gateways: new GatewayMetrics([], systemClock),
       changes,
@@ -110,6 +113,7 @@ export async function startWeb(
     async stop() {
       await http.stop();
       await changes.stop();
+      await presence.stop();
       await client.stop();
       await cluster.stop();
     },

@@ -1,6 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
 import type { ClusterClient } from '@grapevine/shared/cluster-client/cluster-client.ts';
+import type { Presence } from '@grapevine/shared/presence/presence.ts';
 import type { FigureRing } from '../history/figures.ts';
 import type { GatewayMetrics } from '../history/gateway-metrics.ts';
 import type { ResultType } from '../http/accepted-types.ts';
@@ -43,6 +44,7 @@ export interface PageSource {
 /** Data sources, shared by all requests. */
 export interface GraphSources {
   readonly cluster: ClusterClient;
+  readonly presence: Presence;
   /** Recent statistics. */
   readonly figures: FigureRing;
   readonly gateways: GatewayMetrics;
@@ -55,9 +57,21 @@ export interface GraphContext extends GraphSources, Transport {
   readonly reportPage: (source: PageSource) => void;
 }
 
-export function contextOf(transport: Transport, { cluster, figures, gateways }: GraphSources): GraphContext {
+export function contextOf(transport: Transport, { cluster, presence, figures, gateways }: GraphSources): GraphContext {
   const { caller, hasStreams, consistency, reportCost, reportToken } = transport;
   const loaders = createLoaders(cluster, caller, consistency);
   const reportPage = ({ token }: PageSource): void => reportToken(token);
-  return { cluster, figures, gateways, loaders, caller, hasStreams, consistency, reportCost, reportToken, reportPage };
+  return {
+    cluster,
+    presence,
+    figures,
+    gateways,
+    loaders,
+    caller,
+    hasStreams,
+    consistency,
+    reportCost,
+    reportToken,
+    reportPage,
+  };
 }

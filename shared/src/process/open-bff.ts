@@ -10,6 +10,7 @@ import type { IdentityVerifier } from '../identity/identity.ts';
 import { exposeIdentityRefusals } from '../identity/identity-metrics.ts';
 import { type Clock, systemClock } from '../ports/clock.ts';
 import { systemRandom } from '../ports/random.ts';
+import { Presence } from '../presence/presence.ts';
 import { createMetrics } from '../telemetry/metrics.ts';
 import { openTracing } from '../telemetry/tracing/open-tracing.ts';
 import type { Tracing } from '../telemetry/tracing/tracing.ts';
@@ -21,6 +22,7 @@ export interface OpenBff extends AsyncDisposable {
   /** Verifies the identities that the gateway signed. */
   readonly verifier: IdentityVerifier;
   readonly cluster: ClusterClient;
+  readonly presence: Presence;
   readonly registry: Registry;
   /** Certificates of the service, if gateways have to use TLS. */
   readonly tls: MutualTls | undefined;
@@ -64,11 +66,15 @@ export async function openBff(
     logger,
   });
   opened.defer(() => cluster.stop());
+  const { relays } = cluster;
+  const presence = new Presence({ relays, clock, random: systemRandom, registry, config: config.presence });
+  opened.defer(() => presence.stop());
   const running = opened.move();
   return {
     clock,
     verifier: keys.verifier,
     cluster,
+    presence,
     registry,
     tls,
     tracing,
