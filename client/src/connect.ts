@@ -11,6 +11,10 @@
 import { errorFrom, type GrapevineError } from './client-error.ts';
 import { documents } from './documents.ts';
 import { draftOf, isBlob, type Message, type PublishOptions, readDraft } from './message.ts';
+import type { Member } from './presence/member-list.ts';
+import { Presence, type PresenceChange, type PresenceOptions } from './presence/presence.ts';
+import { endedBy, type Transports } from './presence/resubscribe.ts';
+import { readSignals, type Signal, sendSignal } from './presence/signals.ts';
 import { Outbox, type OutboxOptions, type RefusedMessage } from './publishing/outbox.ts';
 import { Publisher } from './publishing/publisher.ts';
 import { type Copies, type Published, publishDrafts } from './publishing/publishing.ts';
@@ -44,6 +48,7 @@ export type {
   GroupSettings,
   Job,
   LiveMessage,
+  Member,
   Message,
   MessageCount,
   Outbox,
@@ -51,10 +56,14 @@ export type {
   Page,
   PageFilter,
   PageOptions,
+  Presence,
+  PresenceChange,
+  PresenceOptions,
   Published,
   PublishOptions,
   Queue,
   RefusedMessage,
+  Signal,
   SubscribeOptions,
   Subscription,
   TopicState,
@@ -227,6 +236,22 @@ export class Grapevine {
     return data.inclusionProof;
   }
 
+  /** Sends a small JSON value that is not stored, such as "is typing". The current readers of the topic get it at most once. */
+  signal(topic: string, body: unknown, { signal }: Pick<PageOptions, 'signal'> = {}): Promise<void> {
+    return sendSignal(this.#transports, topic, body, signal);
+  }
+
+  /** The signals of a topic from `ready` on. Reconnects by itself, and misses those in between. Ends with the loop, or with `signal`. */
+  signals<Body = unknown>(topic: string, { signal }: Pick<PageOptions, 'signal'> = {}): Subscription<Signal<Body>> {
+    void this.#streams.requireSocket();
+    return readSignals(this.#transports, topic, endedBy(this.#closing.signal, signal));
+  }
+
+  /** Who is in a topic. With a `state`, this client is a member until it leaves. */
+  presence<State = unknown>(topic: string, { state, signal }: PresenceOptions<State> = {}): Promise<Presence<State>> {
+    return Presence.open(this.#transports, topic, state, endedBy(this.#closing.signal, signal));
+  }
+
   /** An outbox for messages that are written offline. */
   outbox(options: OutboxOptions = {}): Outbox {
     const outbox = new Outbox(this.#api, this.#subscriptions, options);
@@ -250,11 +275,15 @@ export class Grapevine {
     this.#streams.useToken(await this.#api.credentials.renew());
   }
 
-  /** Ends all subscriptions, stops sending from outboxes, and lets workers finish their jobs. */
+  /** Ends all subscriptions, leaves all topics, stops sending from outboxes, and lets workers finish their jobs. */
   close(): void {
     this.#closing.abort();
     this.#subscriptions.close();
     for (const outbox of this.#outboxes) outbox.close();
+  }
+
+  get #transports(): Transports {
+    return { api: this.#api, streams: this.#streams };
   }
 
   #call(signal: AbortSignal | undefined): CallOptions {

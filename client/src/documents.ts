@@ -52,4 +52,13 @@ export const documents = {
 
   messageErased: `subscription ($topic: String!, $since: String) {
   event: messageErased(topic: $topic, since: $since) { id consistencyToken } }`,
+
+  signal: 'mutation ($topic: String!, $body: JSON) { signal(topic: $topic, body: $body) }',
+  signals: 'subscription ($topic: String!) { event: signals(topic: $topic) { topic author body } }',
+
+  join: `subscription ($topic: String!, $session: String!, $state: JSON) {
+  event: join(topic: $topic, session: $session, state: $state) { id } }`,
+
+  presenceChanged: `subscription ($topic: String!) {
+  event: presenceChanged(topic: $topic) { joined { id author state } updated { id author state } left count } }`,
 } as const;

@@ -198,7 +198,7 @@ function parsedBody(body: string, contentType: string): unknown {
 }
 
 /** 128 random bits in hex. React Native has no `crypto` by itself: there, `Math.random` has to do for telling messages apart. */
-function randomKey(): string {
+export function randomKey(): string {
   const bytes = new Uint8Array(16);
   if (globalThis.crypto === undefined) for (let i = 0; i < bytes.length; i++) bytes[i] = Math.random() * 256;
   else globalThis.crypto.getRandomValues(bytes);

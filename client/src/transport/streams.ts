@@ -125,6 +125,16 @@ export class Streams {
     yield* this.read(query, variables, signal, onConnected, false);
   }
 
+  /** Sends a mutation on a connection that streams have opened. Returns undefined if there is none with room. */
+  mutate(query: string, variables: object): Promise<void> | undefined {
+    const connection = this.#connections.find(({ isLost, hasRoom }) => hasRoom && !isLost);
+    if (connection === undefined) return undefined;
+    return new Promise((resolve, reject) => {
+      const end = (error?: GrapevineError): void => (error === undefined ? resolve() : reject(error));
+      connection.subscribe(query, variables, { next: () => undefined, end });
+    });
+  }
+
   /** Resolves when there is a connection again. All subscriptions wait for the same attempts, which end with the last of them. */
   async reconnected(signal: AbortSignal): Promise<void> {
     if (this.#reconnecting === undefined) {

@@ -1,0 +1,163 @@
+import { documents } from '../documents.ts';
+import { randomKey } from '../message.ts';
+import { reasonOf } from '../transport/retry.ts';
+import {
+  type ChangeData,
+  changesBetween,
+  listAfter,
+  type Member,
+  type MemberChanges,
+  type MemberList,
+} from './member-list.ts';
+import { endedBy, resubscribe, type Transports } from './resubscribe.ts';
+import { asJson } from './signals.ts';
+
+export interface PresenceOptions<State = unknown> {
+  /** What the others see of this client: a small JSON value. Without it, the client sees the members but is not one. */
+  readonly state?: State;
+  /** Ends the call, and later leaves. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+export interface PresenceChange<State = unknown> extends MemberChanges<State> {
+  /** The list and the count after the change. */
+  readonly members: readonly Member<State>[];
+  readonly count: number;
+}
+
+/** Who is in a topic. It keeps itself up to date, and joins again after a lost connection. */
+export class Presence<State = unknown> {
+  readonly #transports: Transports;
+  readonly #topic: string;
+  readonly #ended: AbortController;
+  readonly #session = randomKey();
+  #list: MemberList<State> = new Map();
+  #members: readonly Member<State>[] = [];
+  /** Undefined until the server has sent the members. */
+  #count: number | undefined;
+  #id: string | undefined;
+  /** Ends the subscription by which this client is present. */
+  #joined: AbortController | undefined;
+  #updates: Promise<unknown> = Promise.resolve();
+  #lastUpdate = 0;
+  #failure: { readonly error: unknown } | undefined;
+  /** Called once, at the next change or at the end. */
+  #waiting: (() => void)[] = [];
+
+  /** Resolves when `members` has the current members, including this client unless the list is full. */
+  static async open<State>(
+    transports: Transports,
+    topic: string,
+    state: State | undefined,
+    ended: AbortController,
+  ): Promise<Presence<State>> {
+    const presence = new Presence<State>(transports, topic, ended);
+    presence.#watch().catch((error: unknown) => presence.#fail(error));
+    if (state !== undefined) await presence.update(state).catch((error: unknown) => presence.#fail(error));
+    while (!presence.#isComplete && !ended.signal.aborted) await presence.#changed();
+    if (ended.signal.aborted) throw presence.#failure?.error ?? reasonOf(ended.signal);
+    return presence;
+  }
+
+  private constructor(transports: Transports, topic: string, ended: AbortController) {
+    this.#transports = transports;
+    this.#topic = topic;
+    this.#ended = ended;
+    ended.signal.addEventListener('abort', () => this.#wake());
+  }
+
+  /** At most 100. A new array after every change. */
+  get members(): readonly Member<State>[] {
+    return this.#members;
+  }
+
+  /** All members, including those that are not listed. */
+  get count(): number {
+    return this.#count ?? 0;
+  }
+
+  /** The id of this client as a member, once it has a state. */
+  get id(): string | undefined {
+    return this.#id;
+  }
+
+  /** The changes from this call on; for a slow reader, several as one. Ends after `leave`. Throws an error that a retry cannot solve. */
+  changes(): AsyncGenerator<PresenceChange<State>, void> {
+    return this.#changesSince(this.#list, this.count);
+  }
+
+  /** Replaces the state of this client. Of several calls that wait, only the last one is sent. After an error, the earlier state stays. */
+  async update(state: State): Promise<void> {
+    const json = asJson(state);
+    const number = ++this.#lastUpdate;
+    const done = this.#updates.then(() => (number === this.#lastUpdate ? this.#join(json) : undefined));
+    this.#updates = done.catch(() => undefined);
+    await done;
+  }
+
+  /** Leaves the topic, and ends `changes`. */
+  leave(): void {
+    this.#ended.abort();
+  }
+
+  get #isComplete(): boolean {
+    if (this.#count === undefined) return false;
+    return this.#id === undefined || this.#list.has(this.#id) || this.#count > this.#list.size;
+  }
+
+  /** Ends the earlier subscription only after the new one has begun, so that the others see no gap. */
+  async #join(state: unknown): Promise<void> {
+    const joined = endedBy(this.#ended.signal);
+    const variables = { topic: this.#topic, session: this.#session, state };
+    const results = resubscribe<{ id: string }>(this.#transports, documents.join, variables, joined.signal);
+    const first = await results.next().catch((error: unknown) => {
+      joined.abort();
+      throw error;
+    });
+    if (first.done === true) return;
+    this.#id = first.value.event.id;
+    this.#joined?.abort();
+    this.#joined = joined;
+    const stay = async (): Promise<void> => {
+      while ((await results.next()).done !== true);
+    };
+    stay().catch((error: unknown) => this.#fail(error));
+  }
+
+  async #watch(): Promise<void> {
+    const variables = { topic: this.#topic };
+    const { signal } = this.#ended;
+    const changes = resubscribe<ChangeData<State>>(this.#transports, documents.presenceChanged, variables, signal);
+    for await (const { event, isFirst } of changes) {
+      this.#list = listAfter(this.#list, event, isFirst);
+      this.#members = [...this.#list.values()];
+      this.#count = event.count;
+      this.#wake();
+    }
+  }
+
+  async *#changesSince(list: MemberList<State>, count: number): AsyncGenerator<PresenceChange<State>, void> {
+    while (!this.#ended.signal.aborted) {
+      const { joined, updated, left } = changesBetween(list, this.#list);
+      const hasChanged = joined.length + updated.length + left.length > 0 || count !== this.count;
+      list = this.#list;
+      count = this.count;
+      if (hasChanged) yield { joined, updated, left, members: this.#members, count };
+      else await this.#changed();
+    }
+    if (this.#failure !== undefined) throw this.#failure.error;
+  }
+
+  #fail(error: unknown): void {
+    this.#failure ??= { error };
+    this.#ended.abort();
+  }
+
+  #changed(): Promise<void> {
+    return new Promise((resolve) => this.#waiting.push(resolve));
+  }
+
+  #wake(): void {
+    for (const resolve of this.#waiting.splice(0)) resolve();
+  }
+}

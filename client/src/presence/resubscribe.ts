@@ -1,0 +1,67 @@
+import { GrapevineError } from '../client-error.ts';
+import type { Api } from '../transport/api.ts';
+import { pause, pauseMs, retryForMs } from '../transport/retry.ts';
+import type { Streams } from '../transport/streams.ts';
+
+export interface Transports {
+  readonly api: Api;
+  readonly streams: Streams;
+}
+
+export interface Received<Event> {
+  readonly event: Event;
+  /** Whether it is the first result since the subscription was begun, or begun again. */
+  readonly isFirst: boolean;
+}
+
+/**
+ * Yields the results of a subscription whose first result comes at once, and whose only field has the alias `event`. Subscribes again when its
+ * stream has ended. Ends when `signal` is aborted. Throws errors that a retry cannot solve, and those of the server that last from the start for `retryForMs`.
+ */
+export async function* resubscribe<Event>(
+  { api, streams }: Transports,
+  query: string,
+  variables: object,
+  signal: AbortSignal,
+): AsyncGenerator<Received<Event>, void> {
+  let lastRetryMs = Date.now() + retryForMs;
+  try {
+    for (let attempt = 0; ; ) {
+      try {
+        let isFirst = true;
+        for await (const results of streams.read<{ event: Event }>(query, variables, signal)) {
+          attempt = 0;
+          lastRetryMs = Number.POSITIVE_INFINITY;
+          api.connection.works(signal);
+          for (const { event } of results) {
+            yield { event, isFirst };
+            isFirst = false;
+          }
+        }
+      } catch (error) {
+        if (signal.aborted || !(error instanceof GrapevineError) || !error.retryable) throw error;
+        api.connection.fails(signal, error);
+        if (error.code === 'CONNECTION_FAILED') await streams.reconnected(signal);
+        else if (Date.now() > lastRetryMs) throw error;
+        else await pause(pauseMs(attempt++, error), signal);
+      }
+    }
+  } catch (error) {
+    if (!signal.aborted) throw error;
+  } finally {
+    api.connection.remove(signal);
+  }
+}
+
+/** Returns a controller that is also aborted with any of `signals`. React Native has no `AbortSignal.any`. */
+export function endedBy(...signals: readonly (AbortSignal | undefined)[]): AbortController {
+  const ended = new AbortController();
+  for (const signal of signals) {
+    const end = (): void => ended.abort(signal?.reason);
+    signal?.addEventListener('abort', end);
+    ended.signal.addEventListener('abort', () => signal?.removeEventListener('abort', end));
+  }
+  const aborted = signals.find((signal) => signal?.aborted);
+  if (aborted !== undefined) ended.abort(aborted.reason);
+  return ended;
+}

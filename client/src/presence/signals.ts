@@ -1,0 +1,59 @@
+import { documents } from '../documents.ts';
+import type { Subscription } from '../reading/subscriptions.ts';
+import { unlessAborted } from '../transport/retry.ts';
+import { resubscribe, type Transports } from './resubscribe.ts';
+
+/** A message that is not stored. */
+export interface Signal<Body = unknown> {
+  readonly topic: string;
+  /** The principal that sent it. */
+  readonly author: string;
+  readonly body: Body;
+}
+
+/** Sends a signal on an open WebSocket that has room for it, or else in a request. It is not retried, because it could arrive twice. */
+export async function sendSignal(
+  { api, streams }: Transports,
+  topic: string,
+  body: unknown,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const variables = { topic, body: asJson(body) };
+  const sent = streams.mutate(documents.signal, variables);
+  if (sent === undefined) await api.graphql(documents.signal, variables, { signal, retryForMs: 0 });
+  else await unlessAborted(sent, signal);
+}
+
+/** Subscribes at once, and until `ended` is aborted. */
+export function readSignals<Body>(
+  transports: Transports,
+  topic: string,
+  ended: AbortController,
+): Subscription<Signal<Body>> {
+  const lists = resubscribe<readonly Signal<Body>[]>(transports, documents.signals, { topic }, ended.signal);
+  const first = lists.next();
+  // The loop throws the same error, so applications need not wait for this.
+  const ready = first.then(() => undefined);
+  ready.catch(() => ended.abort());
+  async function* read(): AsyncGenerator<Signal<Body>, void> {
+    try {
+      for (let step = await first; step.done !== true; step = await lists.next()) yield* step.value.event;
+    } finally {
+      ended.abort();
+    }
+  }
+  ended.signal.addEventListener('abort', () => void lists.return());
+  const signals = read();
+  // A generator would wait for its next item before it returns.
+  const finish = signals.return.bind(signals);
+  signals.return = (value) => {
+    ended.abort();
+    return finish(value);
+  };
+  return Object.assign(signals, { ready });
+}
+
+/** Returns a copy of a value as JSON has it. Throws `TypeError` here, instead of later on a connection that others share. */
+export function asJson(value: unknown): unknown {
+  return JSON.parse(JSON.stringify(value) ?? 'null');
+}
