@@ -18,6 +18,10 @@ export class Dissemination {
   /** Index of the member whose turn is next. */
   #turn = 0;
 
+  get hasNews(): boolean {
+    return this.#news.size > 0;
+  }
+
   /** Adds a member, whose record comes first in the next `digests` digests. */
   add(member: MemberWithRecord, digests: number): void {
     this.#members.push(member);

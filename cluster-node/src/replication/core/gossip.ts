@@ -24,6 +24,7 @@ import { NudgeQueue } from './nudge-queue.ts';
 import { PeerKnowledge } from './peer-knowledge.ts';
 import { type PullEnd, Puller, type ReceivedSegments } from './puller.ts';
 import { Pusher } from './pusher.ts';
+import { Rounds } from './rounds.ts';
 import { SeedContacts } from './seed-contacts.ts';
 import { StableClocks } from './stable-clocks.ts';
 
@@ -99,6 +100,7 @@ export class Gossip {
   readonly #nudges = new NudgeQueue();
   readonly #nudgeFanout: NudgeFanout;
   readonly #pusher = new Pusher();
+  readonly #rounds: Rounds;
   readonly #guard: AmnesiaGuard;
   readonly #comparison: MemberComparison;
   readonly #seedContacts = new SeedContacts();
@@ -110,7 +112,6 @@ export class Gossip {
   #expected: ReadonlyMap<string, number> = noEntries;
   /** The peer whose last response was limited by the budget. */
   #unfinished: string | undefined;
-  #nextRoundMs = Number.NEGATIVE_INFINITY;
   /** For each origin, its size in its last push, and whether a publish waits for the acknowledgement. */
   readonly #pushed = new Map<string, { readonly size: number; readonly isAwaited: boolean }>();
   /** The last time when a pull was possible or in progress. */
@@ -127,6 +128,7 @@ export class Gossip {
     this.stableClocks = new StableClocks(options.self.origin, ports.flushed);
     this.#puller = new Puller(ports.tips, ports.random);
     this.#nudgeFanout = new NudgeFanout(options.fanout);
+    this.#rounds = new Rounds(options);
     this.#guard = new AmnesiaGuard(options.expectsPeers || options.seeds.length > 0);
   }
 
@@ -139,12 +141,12 @@ export class Gossip {
 
   /** The latest time for the next call of `advance`. */
   get wakeAtMs(): number {
-    return Math.min(this.#nextRoundMs, this.#puller.deadlineMs, this.#nudges.deadlineMs, this.#guard.deadlineMs);
+    return Math.min(this.#rounds.dueMs, this.#puller.deadlineMs, this.#nudges.deadlineMs, this.#guard.deadlineMs);
   }
 
   /** Starts rounds, ends and starts pulls, and sends nudges that are due. */
   advance(nowMs: number): void {
-    if (nowMs >= this.#nextRoundMs) this.#doRound(nowMs);
+    if (nowMs >= this.#rounds.dueMs) this.#doRound(nowMs);
     this.#notePullEnd(this.#puller.finish(nowMs));
     this.#pullNext(nowMs);
     this.#sendNudges(nowMs);
@@ -156,7 +158,8 @@ export class Gossip {
     // A seed can be this node's own address, where it receives its own request.
     const isOwnRequest = received.type === 'pull-request' && sender === this.membership.self.origin;
     if (received.type === 'pull-response' || isOwnRequest) this.#seedContacts.responded(sender, received.requestId);
-    if ('members' in received) this.#notify(this.membership.merge(received.members, sender, nowMs));
+    if ('members' in received) this.#notify(this.membership.merge(received.members, sender, nowMs), nowMs);
+    if ('root' in received && !equalBytes(received.root, this.#ports.flushed.root())) this.#rounds.noteChange(nowMs);
     this.membership.heardFrom(sender);
     const peer = this.membership.sender(sender);
     // A peer that has not sent its record has no trusted address.
@@ -197,6 +200,7 @@ export class Gossip {
    * nodes that have them. `isAwaited` tells whether a publish waits until other nodes have this node's own ones.
    */
   grew(segments: readonly CheckedSegment[], isAwaited: boolean, nowMs: number): void {
+    this.#rounds.noteChange(nowMs);
     const self = this.membership.self.origin;
     const origins = new Set<string>();
     for (const { segment } of segments) {
@@ -239,7 +243,7 @@ export class Gossip {
       if (state === 'alive' && !catchingUp && hlc < order.byPrompt) order.byPrompt = hlc;
     }
     // The seeds name other nodes that this node has not reached yet. One that stays away is forgotten like a dead member.
-    const seedsCount = others.length === 0 || this.#nextRoundMs < this.#seedsCountUntilMs;
+    const seedsCount = others.length === 0 || this.#rounds.dueMs < this.#seedsCountUntilMs;
     // Called for many publishes, so it checks no more often than necessary. Members that disappear are noticed by the next round.
     if (seedsCount && this.#missingSeeds.length > 0 && this.#reviewSeeds().length > 0) order.byAll = 0n;
     // When a node is gone for good or has lost its disk, the rest of its log can only come from other members.
@@ -262,7 +266,7 @@ export class Gossip {
 
   /** Forgets a member that is gone, and tells others. */
   forget(name: string, nowMs: number): void {
-    this.#notify(this.membership.forget(name, nowMs));
+    this.#notify(this.membership.forget(name, nowMs), nowMs);
   }
 
   /** Drops pulls that depend on segments that did not reach the disk. */
@@ -311,21 +315,23 @@ export class Gossip {
     const { intervalMs, suspectAfterMs, fanout } = this.#options;
     const round = ++this.#messageSender.round;
     if (round === 1) this.#seedsCountUntilMs = nowMs + this.#options.forgetAfterMs;
-    const lateMs = round === 1 ? 0 : nowMs - this.#nextRoundMs;
+    if (!this.#mayRest()) this.#rounds.noteChange(nowMs);
+    const { isCalm } = this.#rounds;
+    const { lateMs, restedMs } = this.#rounds.begin(nowMs, this.#ports.random.float());
     this.membership.health.round(lateMs, intervalMs);
     if (lateMs > suspectAfterMs / 2) this.membership.forgive(nowMs);
-    if (lateMs > suspectAfterMs) this.#wakeUp();
-    this.#nextRoundMs = nowMs + intervalMs * (0.8 + 0.4 * this.#ports.random.float());
+    if (restedMs + lateMs > suspectAfterMs) this.#wakeUp();
     this.membership.beat(this.#ports.catchingUp());
-    this.#notify(this.membership.sweep(nowMs));
+    this.#notify(this.membership.sweep(nowMs), nowMs);
     this.#forgetNonMembers();
     const reachable = this.membership.reachable();
     // Where the origin pushes to everyone, a request for data would often cross a push of the same segments.
     const asksForData = !nudgesAll(reachable.length);
-    const targets = new Set(this.#sample(reachable, fanout));
+    // A rest must not delay a suspicion. So the rounds before and after it ask every member, and timeouts include it.
+    const targets = new Set(isCalm || restedMs > 0 ? reachable : this.#sample(reachable, fanout));
     for (const doubtful of this.#sample(this.membership.doubtful(), doubtfulPerRound)) targets.add(doubtful);
     for (const peer of targets) {
-      this.membership.contacted(peer.origin, nowMs);
+      this.membership.contacted(peer.origin, nowMs - restedMs);
       if (asksForData && this.#mayPull(nowMs) && !this.#puller.isSlow(peer.origin, nowMs))
         this.#pull(peer, this.#messageSender.members(), nowMs);
       else this.#requestNews(peer);
@@ -339,6 +345,13 @@ export class Gossip {
       this.#seedContacts.asked(seed, this.#requestNews({ udp: seed }));
   }
 
+  /** Whether all members are well, and so few that asking each of them takes no more requests than the rounds that a rest leaves out. */
+  #mayRest(): boolean {
+    const peers = this.membership.reachable().length;
+    const areFew = nudgesAll(peers) && peers <= this.#options.fanout * this.#rounds.perRest;
+    return areFew && this.membership.isSteady && this.#missingSeeds.length === 0;
+  }
+
   /**
    * Called after this process was suspended for so long that others may consider it dead. It must contact them again
    * before it writes.
@@ -347,7 +360,8 @@ export class Gossip {
     if (this.#messageSender.seeds.length > 0 || this.membership.reachable().length > 0) this.#guard.close();
   }
 
-  #notify(notices: readonly MembershipNotice[]): void {
+  #notify(notices: readonly MembershipNotice[], nowMs: number): void {
+    if (notices.length > 0) this.#rounds.noteChange(nowMs);
     for (const notice of notices) this.#ports.notify(notice);
   }
 

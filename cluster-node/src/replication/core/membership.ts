@@ -115,6 +115,13 @@ export class Membership {
     return this.#superseded;
   }
 
+  /** Whether every member is alive at its only address and has responded, and no record has changed recently. */
+  get isSteady(): boolean {
+    const isWell = ({ digest, unansweredSinceMs, former }: TrackedMember): boolean =>
+      digest.state === 'alive' && unansweredSinceMs === undefined && former === undefined;
+    return !this.#dissemination.hasNews && this.#members.values().every(isWell);
+  }
+
   /** Returns the records of all members, this node's first. */
   records(): readonly MemberDigest[] {
     return this.known().filter((digest) => !isForgotten(digest));
@@ -206,11 +213,11 @@ export class Membership {
     this.#self = { ...this.#self, state: 'left', heartbeat: this.#self.heartbeat + 1 };
   }
 
-  /** Records a request to the member at `origin`. */
-  contacted(origin: string, nowMs: number): void {
+  /** Records a request to the member at `origin`. Its timeout counts from `sinceMs`. */
+  contacted(origin: string, sinceMs: number): void {
     const member = this.#byOrigin.get(origin);
     if (member === undefined) return;
-    member.unansweredSinceMs ??= nowMs;
+    member.unansweredSinceMs ??= sinceMs;
     member.unanswered++;
   }
 
