@@ -1,6 +1,6 @@
-import { hash } from 'node:crypto';
 import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
 import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/log/bytes.ts';
+import { sha256 } from '../../replication/crypto/node-tree-hash.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import type { Batch } from './batch.ts';
 import { DataDamage, readStored } from './damage.ts';
@@ -104,7 +104,7 @@ function readableEntries(origin: string, firstSeq: number, bytes: Uint8Array): L
 
 /** The hash under which an author's idempotency key is indexed. */
 export function hashOfKey(author: string, idempotencyKey: NonNullable<LocalEntry['idempotencyKey']>): Uint8Array {
-  return hash('sha256', `${author}\0${idempotencyKey}`, 'buffer');
+  return sha256(`${author}\0${idempotencyKey}`);
 }
 
 /** How far the runs cover the log of each origin: `(origin 16 · size u48) × origins`. */

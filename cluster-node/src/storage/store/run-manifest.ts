@@ -26,9 +26,20 @@ export interface Manifest {
 const maxRuns = 12 * 16;
 const maxBytes = 4 + 17 * maxRuns;
 
+/** The manifest that was read last, by index. Every message with an idempotency key reads one, and they rarely change. */
+const lastRead = new Map<number, { readonly bytes: Uint8Array; readonly manifest: Manifest }>();
+
 export function readManifest(reader: KeyValueReader, index: number): Manifest {
   const bytes = reader.get('meta', manifestKey(index));
   if (bytes === undefined) return { nextId: 1, runs: [] };
+  const last = lastRead.get(index);
+  if (last !== undefined && equalBytes(last.bytes, bytes)) return last.manifest;
+  const manifest = decodeManifest(bytes, index);
+  lastRead.set(index, { bytes, manifest });
+  return manifest;
+}
+
+function decodeManifest(bytes: Uint8Array, index: number): Manifest {
   return readStored(`Runs of index ${index}`, () => {
     const fields = new ByteReader(bytes);
     const nextId = fields.u32();
@@ -54,9 +65,11 @@ export function writeManifest(batch: Batch, index: number, { nextId, runs }: Man
 }
 
 const keyPrefix = metaKey('runs/');
+const keys: Uint8Array[] = [];
 
 function manifestKey(index: number): Uint8Array {
-  return metaKey(`runs/${index}`);
+  keys[index] ??= metaKey(`runs/${index}`);
+  return keys[index];
 }
 
 /** Whether this key of the table `meta` belongs to a manifest. */
