@@ -1,7 +1,7 @@
 import { z } from 'zod';
 
-/** Compiling a schema takes some milliseconds: as long as it saves in a few thousand uses. Most schemas are hardly used. */
-const usesBeforeCompiling = 1_000;
+/** Compiling a schema takes some milliseconds: as long as it saves for a few thousand messages, of which one use can have 100. Most schemas are hardly used. */
+const usesBeforeCompiling = 100;
 
 const known = new WeakMap<z.ZodType, { uses: number; schema: z.ZodType }>();
 
