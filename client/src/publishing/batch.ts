@@ -1,8 +1,9 @@
 import { errorFrom, type GrapevineError } from '../client-error.ts';
 import type { Draft } from '../message.ts';
-import type { Api } from '../transport/api.ts';
+import type { Api, Call } from '../transport/api.ts';
 import { isTooLarge } from '../transport/json-request.ts';
 import { reasonOf, retryForMs } from '../transport/retry.ts';
+import { uncompressed } from '../transport/uncompressed.ts';
 import { whenAborted } from '../transport/when-aborted.ts';
 import { charactersPerRequest, itemsPerRequest, type Published, resultsIn } from './publishing.ts';
 
@@ -81,8 +82,9 @@ export class Batch {
       messageError = this.#finish(sent, response, mayRenew);
       return messageError;
     };
+    const call: Call = { method: 'POST', path: this.#path, headers: uncompressed, body, errorIn };
     try {
-      await this.#api.call({ method: 'POST', path: this.#path, body, errorIn }, { signal: stop.signal, retryForMs });
+      await this.#api.call(call, { signal: stop.signal, retryForMs });
     } catch (error) {
       if (stop.signal.aborted) return;
       if (isTooLarge(error) && sent.length > 1) return this.#requestHalves(sent);

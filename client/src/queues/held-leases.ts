@@ -1,4 +1,5 @@
-import type { Api } from '../transport/api.ts';
+import type { Api, CallOptions } from '../transport/api.ts';
+import { callQueues, jobsPerCall } from './queue-call.ts';
 
 interface Lease {
   /** Undefined once the job has returned, and only waits for its settlement. */
@@ -67,17 +68,24 @@ export class HeldLeases {
     if (this.#leases.size === 0) return;
     const call = ++this.#sent;
     const receipts = [...this.#leases.keys()];
+    const parts: string[][] = [];
+    for (let at = 0; at < receipts.length; at += jobsPerCall) parts.push(receipts.slice(at, at + jobsPerCall));
     try {
       const options = { signal: this.#stop.signal, retryForMs: everyMs / 2 };
-      const response = await this.#api.post('/grapevine.v1.Queues/Extend', { group: this.#group, receipts }, options);
+      const leaseMs = (await Promise.all(parts.map((part) => this.#extendPart(part, options)))).flat();
       if (call < this.#used) return;
       this.#used = call;
-      const { leaseMs } = response as { leaseMs: readonly number[] };
       for (const [i, receipt] of receipts.entries()) this.#renew(receipt, leaseMs[i] ?? 0);
       if (call === this.#sent) this.#extendAfter(everyMs, everyMs);
     } catch {
       // The next call may succeed before the leases end.
     }
+  }
+
+  /** Returns the remaining time of each lease. */
+  async #extendPart(receipts: readonly string[], options: CallOptions): Promise<readonly number[]> {
+    const response = await callQueues(this.#api, 'Extend', { group: this.#group, receipts }, options);
+    return (response as { leaseMs: readonly number[] }).leaseMs;
   }
 
   #renew(receipt: string, leaseMs: number): void {

@@ -2,6 +2,7 @@ import type { MessageFilter } from '../message-filter.ts';
 import type { Api } from '../transport/api.ts';
 import { whenAborted } from '../transport/when-aborted.ts';
 import type { Job } from './job.ts';
+import { callQueues } from './queue-call.ts';
 import { maxConcurrency, Worker } from './worker.ts';
 
 export interface WorkOptions {
@@ -142,7 +143,7 @@ export class Queue {
     const cancel = whenAborted(signal, () => call.abort(signal.reason));
     const options = { signal: call.signal, retryForMs: callForMs };
     try {
-      return await this.#api.post(`/grapevine.v1.Queues/${method}`, { group: this.#group, ...body }, options);
+      return await callQueues(this.#api, method, { group: this.#group, ...body }, options);
     } finally {
       cancel();
     }

@@ -1,6 +1,6 @@
 import type { Job } from './job.ts';
 
-/** As many as a worker can have at once. If another worker gets such a job, it is never taken from here. */
+/** As many as a worker can run at once. If another worker gets such a job, it is never taken from here. */
 const most = 100;
 
 /**

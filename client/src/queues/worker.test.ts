@@ -156,3 +156,31 @@ test('a function for tokens that hangs is reported, and does not keep a worker f
   await pass(1_000);
   assert.equal(await Promise.race([working.then(() => 'ended'), turn('hangs')]), 'ended');
 });
+
+test('a worker with the highest concurrency leases while it settles, and keeps all its leases', async (t) => {
+  t.mock.timers.enable({ apis: ['setTimeout', 'Date'] });
+  let leased = 0;
+  const extended = [];
+  const fetch = async (url, { body }) => {
+    const { count, receipts } = JSON.parse(body);
+    if (url.endsWith('Lease'))
+      return Response.json({ jobs: Array.from({ length: count }, () => jobOf(`${++leased}`)) });
+    if (url.endsWith('Settle')) return new Promise(() => {});
+    extended.push(receipts);
+    return Response.json({ leaseMs: receipts.map((receipt) => (receipt === '200' ? 0 : 30_000)) });
+  };
+  const lost = [];
+  const client = connect({ url: 'http://gateway.invalid', token: 'token', fetch });
+  const handle = () => (leased > 100 ? new Promise(() => {}) : undefined);
+  void client.queue('jobs').work(handle, { concurrency: 100, onLeaseLost: (error) => lost.push(error) });
+  for (let ms = 0; ms < 15_000; ms += 100, await turn()) t.mock.timers.tick(100);
+  const sizes = extended.map(({ length }) => length);
+  assert.deepEqual([leased, sizes, new Set(extended.flat()).size, lost.length], [200, [100, 100], 200, 1]);
+});
+
+test('a worker stops leasing when its settlements are a whole call behind', async (t) => {
+  const respond = (method, call) => (method === 'Lease' ? { jobs: [jobOf(`${call}`)] } : stalls);
+  const { calls, pass } = workerWith(t, respond, () => undefined);
+  await pass(9_000);
+  assert.equal(calls.Lease, 101);
+});

@@ -3,6 +3,7 @@ import { type MessageData, messageFrom } from '../message.ts';
 import type { Api } from '../transport/api.ts';
 import { HeldLeases } from './held-leases.ts';
 import { type Job, JobRejected, RetryLater } from './job.ts';
+import { callQueues, jobsPerCall } from './queue-call.ts';
 import { LateSuccesses } from './worker-late-successes.ts';
 
 interface JobData {
@@ -28,8 +29,7 @@ export interface JobHandlers {
   readonly onLeaseLost: (error: Error, job: Job) => void;
 }
 
-/** Most jobs in one call, and therefore most that a worker has, until they are settled. */
-export const maxConcurrency = 100;
+export const maxConcurrency = jobsPerCall;
 /** How long the server waits for a job before it responds, in milliseconds. Below the limits of proxies on the way. */
 const waitMs = 20_000;
 /** If there are jobs, the server responds within this time, in milliseconds. */
@@ -66,7 +66,8 @@ export class Worker {
   async run(concurrency: number): Promise<void> {
     const { signal } = this.#stop;
     while (!signal.aborted) {
-      const count = Math.min(concurrency - this.#active, maxConcurrency - this.#leases.size);
+      // The next jobs are leased while one call settles the last ones. A worker whose settlements fall further behind waits for them.
+      const count = Math.min(concurrency - this.#active, concurrency + jobsPerCall - this.#leases.size);
       if (count > 0 && !this.#isRateLimited) await this.#fetch(count);
       else {
         await this.#change(signal);
@@ -96,7 +97,7 @@ export class Worker {
         isLongPoll: true,
         finishesResponse: true,
       };
-      const { jobs } = (await this.#api.post('/grapevine.v1.Queues/Lease', body, options)) as { jobs: JobData[] };
+      const { jobs } = (await callQueues(this.#api, 'Lease', body, options)) as { jobs: JobData[] };
       if (signal.aborted) await this.#release(jobs);
       else for (const job of jobs) void this.#process(job);
     } catch (error) {
@@ -111,11 +112,7 @@ export class Worker {
   async #release(jobs: readonly JobData[]): Promise<void> {
     if (jobs.length === 0) return;
     const settlements = jobs.map(({ receipt }): Settlement => ({ receipt, outcome: 'OUTCOME_RELEASE' }));
-    await this.#api.post(
-      '/grapevine.v1.Queues/Settle',
-      { group: this.#group, settlements },
-      { retryForMs: jobsWithinMs },
-    );
+    await callQueues(this.#api, 'Settle', { group: this.#group, settlements }, { retryForMs: jobsWithinMs });
   }
 
   async #process({ message, receipt, fencingToken, attempt, leaseMs, idempotencyKey }: JobData): Promise<void> {
@@ -168,10 +165,11 @@ export class Worker {
     };
     await this.#others();
     while (this.#unsent.length > 0) {
-      const settlements = this.#unsent.splice(0, maxConcurrency);
+      const settlements = this.#unsent.splice(0, jobsPerCall);
       try {
-        await this.#api.post(
-          '/grapevine.v1.Queues/Settle',
+        await callQueues(
+          this.#api,
+          'Settle',
           { group: this.#group, settlements },
           { retryForMs: settleForMs, onRetry },
         );

@@ -1,0 +1,10 @@
+import type { Api, CallOptions } from '../transport/api.ts';
+import { uncompressed } from '../transport/uncompressed.ts';
+
+/** Most jobs in one call: the API's limit. */
+export const jobsPerCall = 100;
+
+/** Calls a method of `grapevine.v1.Queues`, and returns its response. */
+export function callQueues(api: Api, method: string, body: object, options: CallOptions): Promise<unknown> {
+  return api.call({ method: 'POST', path: `/grapevine.v1.Queues/${method}`, body, headers: uncompressed }, options);
+}
