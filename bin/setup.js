@@ -81,6 +81,13 @@ const systemPrograms = [
     use: 'the reverse proxy test, and the gateway benchmark',
     flags: ['--tests', '--bench'],
   },
+  {
+    programs: ['ngx_nchan_module.so'],
+    debian: 'libnginx-mod-nchan',
+    file: 'usr/lib/nginx/modules/ngx_nchan_module.so',
+    use: 'the benchmark of live delivery',
+    flags: ['--bench'],
+  },
   { programs: ['wrk'], debian: 'wrk', use: 'the gateway benchmark', flags: ['--bench'] },
   { programs: ['h2load'], debian: 'nghttp2-client', use: 'the gateway benchmark', flags: ['--bench'] },
 ];
@@ -242,7 +249,9 @@ function runNpm(args) {
 
 function installSystemPrograms() {
   const wanted = systemPrograms.filter(({ flags }) => flags.some((flag) => process.argv.includes(flag)));
-  const missing = wanted.filter(({ programs }) => !programs.some(isOnPath));
+  const isInstalled = ({ programs, file }) =>
+    programs.some(isOnPath) || (file?.endsWith('.so') === true && existsSync(`/${file}`));
+  const missing = wanted.filter((entry) => !isInstalled(entry));
   if (missing.length === 0) return;
   const names = missing.map((entry) => `${entry.programs[0]} (for ${entry.use})`).join(', ');
   const command = `apt-get update && apt-get install -y ${missing.map((entry) => entry.debian).join(' ')}`;

@@ -51,6 +51,8 @@ export interface Benchmark {
   readonly figures: readonly Figure[];
   /** Number of measurements of each contender. */
   readonly rounds: number;
+  /** The same for a quick measurement, if three would take too long. */
+  readonly quickRounds?: number;
   /** `quick`: short runs are enough. */
   prepare(quick: boolean): Promise<Prepared>;
 }
@@ -92,7 +94,7 @@ export async function measure(
   quick = false,
 ): Promise<Report[]> {
   const { name, title, figures } = benchmark;
-  const rounds = quick ? Math.min(quickRounds, benchmark.rounds) : benchmark.rounds;
+  const rounds = quick ? Math.min(benchmark.quickRounds ?? quickRounds, benchmark.rounds) : benchmark.rounds;
   const prepared = await benchmark.prepare(quick);
   try {
     const { contenders, parts = 1 } = prepared;

@@ -9,6 +9,7 @@ import { gossip } from './gossip.ts';
 import { graphql } from './graphql.ts';
 import { type Benchmark, measure, meetsTargets, printed, type Report } from './harness.ts';
 import { jobs } from './jobs.ts';
+import { live } from './live.ts';
 import { memory } from './memory.ts';
 import { type BenchOptions, help, readOptions } from './options.ts';
 import { patternsCost } from './patterns.ts';
@@ -32,6 +33,7 @@ const benchmarks: readonly Benchmark[] = [
   gossip,
   graphql,
   jobs,
+  live,
   memory,
   patternsCost,
   previousRelease,

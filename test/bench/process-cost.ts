@@ -33,3 +33,9 @@ export function diskBytes(folder: string): number {
   const blocks = names.map((name) => statSync(join(folder, name), { throwIfNoEntry: false })?.blocks ?? 0);
   return 512 * blocks.reduce((sum, one) => sum + one, 0);
 }
+
+/** Returns the ids of a process and all its descendants. */
+export function processTree(pid: number): number[] {
+  const children = readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').match(/\d+/g) ?? [];
+  return [pid, ...children.flatMap((child) => processTree(Number(child)))];
+}

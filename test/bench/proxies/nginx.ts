@@ -10,20 +10,22 @@ import type { ProxyProcess } from './contenders.ts';
 /** Deadline for nginx to listen, in milliseconds. */
 const startMs = 10_000;
 
-/** Starts nginx with all its files in `folder`. `lines` are the content of its `http` block. */
+/** Starts nginx with all its files in `folder`. `lines` are the content of its `http` block, `modules` the paths of dynamic modules. */
 export async function startNginx(
   name: string,
   folder: string,
   lines: (port: number) => readonly string[],
+  { modules = [], connections = 1_024 }: { readonly modules?: readonly string[]; readonly connections?: number } = {},
 ): Promise<ProxyProcess> {
   const port = await lastingPort();
   const own = join(folder, `nginx-${port}`);
   mkdirSync(own);
   const temporary = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map((use) => `${use}_temp_path ${use};`);
   const config = [
+    ...modules.map((path) => `load_module ${path};`),
     // A single process without a master, so that its CPU time is the total.
     'daemon off; master_process off; pid nginx.pid; error_log stderr crit;',
-    'events { worker_connections 1024; }',
+    `events { worker_connections ${connections}; }`,
     'http { access_log off; keepalive_requests 1000000000;',
     ...temporary,
     ...lines(port),
