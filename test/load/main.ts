@@ -4,6 +4,7 @@ import { join, resolve } from 'node:path';
 import process from 'node:process';
 import { makeFolder } from '@grapevine/shared/files/make-folder.ts';
 import { systemRandom } from '@grapevine/shared/ports/random.ts';
+import { manySubscribers } from '../fixtures/many-subscribers.ts';
 import { ProgressLine } from '../sim/command/progress.ts';
 import { help, type LoadOptions, readOptions } from './options.ts';
 import { reportPage } from './report/report-page.ts';
@@ -71,7 +72,7 @@ async function targetOf({ target, chaos }: LoadOptions): Promise<Target | undefi
   return chaos.length > 0 ? undefined : await runningTarget(join(root, 'data'));
 }
 
-function startOwn({ chaos }: LoadOptions) {
+function startOwn({ chaos, subscribers }: LoadOptions) {
   say('starting a cluster for this run');
-  return startOwnTarget(chaos.includes('drop'));
+  return startOwnTarget(chaos.includes('drop'), subscribers === undefined ? {} : manySubscribers(subscribers));
 }

@@ -15,6 +15,13 @@ test('without options: a mixed load at a rate for half a minute', () => {
   assert.equal(read('--help'), undefined);
 });
 
+test('only the scenario live has subscribers', () => {
+  assert.equal(read()?.subscribers, undefined);
+  assert.equal(read('--scenario', 'live')?.subscribers, 1_000);
+  assert.equal(read('--scenario', 'live', '--subscribers', '7')?.subscribers, 7);
+  assert.throws(() => read('--subscribers', '7'), /needs --scenario live/);
+});
+
 test('options override the defaults', () => {
   const options = read('--connections', '7', '--duration', '10m', '--chaos', 'kill,drop', '--max-p99', '12.5');
   assert.deepEqual(options?.loop, { kind: 'closed', connections: 7 });

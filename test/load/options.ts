@@ -6,16 +6,19 @@ import { type Scenario, scenarios } from './workload.ts';
 /** Above these limits a run would measure the generator, which is one process. */
 const maxRate = 20_000;
 const maxConnections = 1_000;
+const maxSubscribers = 10_000;
 const maxSeconds = 24 * 3_600;
 const longestLatencyMs = 600_000;
+const defaultRates: Partial<Record<Scenario, string>> = { soak: '50', live: '20' };
 
 export const help = `Sends requests to a cluster as clients would, and reports latencies and errors.
 
   npm run load -- [--scenario mixed] [--rate 200 | --connections 20] [--duration 30s] [--chaos kill,stop,drop]
 
   --scenario        ${scenarios.join(', ')}; the requests to send (default: mixed)
-  --rate            requests per second, 1 to ${maxRate}, sent on schedule, however slow the responses are (default: 200; soak: 50)
+  --rate            requests per second, 1 to ${maxRate}, sent on schedule, however slow the responses are (default: 200; soak: 50; live: 20)
   --connections     instead of --rate: clients, 1 to ${maxConnections}, that each send the next request after a response; finds the maximum rate
+  --subscribers     for the scenario live: WebSockets, 1 to ${maxSubscribers}, that each follow a topic (default: 1000)
   --duration        duration of the load, such as 90s, 10m or 8h; up to 24h (default: 30s; soak: 10m)
   --chaos           ${faultKinds.join(', ')}, separated by commas: kills nodes, pauses them, drops datagrams between them
 
@@ -35,6 +38,8 @@ export interface LoadOptions {
   readonly loop:
     | { readonly kind: 'open'; readonly rate: number }
     | { readonly kind: 'closed'; readonly connections: number };
+  /** Absent unless the scenario is `live`. */
+  readonly subscribers?: number;
   readonly seconds: number;
   readonly chaos: readonly FaultKind[];
   readonly target: { readonly url: string; readonly token: string } | undefined;
@@ -54,6 +59,7 @@ export function readOptions(
       scenario: { type: 'string', default: 'mixed' },
       rate: { type: 'string' },
       connections: { type: 'string' },
+      subscribers: { type: 'string' },
       duration: { type: 'string' },
       chaos: { type: 'string' },
       target: { type: 'string' },
@@ -76,12 +82,14 @@ export function readOptions(
   if (values.token !== undefined && values.target === undefined) {
     throw new RangeError('--token needs --target: the tokens of a local cluster are found automatically.');
   }
+  if (values.subscribers !== undefined && scenario !== 'live') throw new RangeError('--subscribers needs --scenario live.');
   const isSoak = scenario === 'soak';
   return {
     scenario,
+    ...(scenario === 'live' && { subscribers: wholeNumber('subscribers', values.subscribers ?? '1000', maxSubscribers) }),
     loop:
       values.connections === undefined
-        ? { kind: 'open', rate: number('rate', values.rate ?? (isSoak ? '50' : '200'), 1, maxRate) }
+        ? { kind: 'open', rate: number('rate', values.rate ?? defaultRates[scenario] ?? '200', 1, maxRate) }
         : { kind: 'closed', connections: wholeNumber('connections', values.connections, maxConnections) },
     seconds: duration(values.duration ?? (isSoak ? '10m' : '30s')),
     chaos,

@@ -2,6 +2,8 @@ import { createHistogram } from 'node:perf_hooks';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import { request, WebClient } from '../e2e/clients.ts';
+import { userTokens } from '../fixtures/user-tokens.ts';
+import { Audience } from './audience.ts';
 import { thisMachine } from '../report/machine.ts';
 import { type Check, checkMessages, checkRoots, countNodes } from './check-cluster.ts';
 import { closedLoop } from './closed-loop.ts';
@@ -18,7 +20,7 @@ import type { OwnTarget, Target } from './target.ts';
 import { Workload } from './workload.ts';
 
 export interface LoadRun {
-  readonly options: Pick<LoadOptions, 'scenario' | 'loop' | 'seconds' | 'chaos' | 'maxP99Ms' | 'maxErrorRate'>;
+  readonly options: Pick<LoadOptions, 'scenario' | 'loop' | 'subscribers' | 'seconds' | 'chaos' | 'maxP99Ms' | 'maxErrorRate'>;
   /** Required for faults: a temporary cluster. */
   readonly target: Target | OwnTarget;
   readonly random: Random;
@@ -41,6 +43,7 @@ export async function runLoad(run: LoadRun, signal: AbortSignal): Promise<LoadRe
   const workload = new Workload(scenario, runId, target.tokens, published, random);
   const client = new WebClient(target.url, target.tokens.operator);
   await requireResponses(target, workload.first());
+  using audience = await gatherAudience(run, workload, published);
   const nodes = await countNodes(client);
 
   const startedMs = performance.now();
@@ -79,9 +82,20 @@ export async function runLoad(run: LoadRun, signal: AbortSignal): Promise<LoadRe
   const checks = [
     ...unmended,
     await checkRoots(client),
+    ...(audience === undefined ? [] : [await audience.check()]),
     ...(await checkMessages(target.url, target.tokens.mobile, published)),
   ];
   return report(run, { at, took, recorder, lateness, convergence, faults, checks, interrupted: signal.aborted });
+}
+
+/** Starts the subscribers of the scenario, if it has any. Those of a remote cluster share its token, because its keys are not known. */
+async function gatherAudience({ options, target, onEvent }: LoadRun, { topics, prefix }: Workload, published: Published) {
+  const { subscribers } = options;
+  if (subscribers === undefined) return undefined;
+  const { url, dataDir, tokens } = target;
+  const tokenOf = dataDir === undefined ? async () => tokens.web : await userTokens(dataDir, prefix);
+  onEvent(`connecting ${subscribers} subscribers`);
+  return Audience.gather({ url, subscribers, topics, tokenOf, published });
 }
 
 /**

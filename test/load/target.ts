@@ -11,6 +11,8 @@ export interface Target {
   /** The gateway, without a slash at the end. */
   readonly url: string;
   readonly tokens: Tokens & { readonly operator: string };
+  /** The folder with its keys, if it runs on this machine. */
+  readonly dataDir?: string;
   /** Shown in the report. */
   readonly description: string;
 }
@@ -35,7 +37,7 @@ export async function runningTarget(dataDir: string): Promise<Target | undefined
   const file = await readClusterFile(dataDir);
   if (file === undefined) return undefined;
   const { gateway, tokens } = file;
-  return { url: gateway, tokens, description: `the running cluster at ${gateway}` };
+  return { url: gateway, tokens, dataDir, description: `the running cluster at ${gateway}` };
 }
 
 /** Starts a cluster in a temporary folder. With `dropsDatagrams`, the nodes communicate through a proxy. `settings` are additional ones. */
@@ -57,6 +59,7 @@ export async function startOwnTarget(
   return {
     url: cluster.gateway,
     tokens: cluster.tokens,
+    dataDir,
     description: `${nodeCount} nodes, both BFFs and the gateway on this machine`,
     cluster,
     network,

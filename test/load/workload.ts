@@ -28,6 +28,8 @@ const mixes = {
   web,
   mobile,
   publish: { 'web publish': 1, 'mobile publish': 1 },
+  /** With subscribers on the topics. */
+  live: { 'web publish': 1, 'mobile publish': 1 },
   mixed: { ...web, ...mobile },
   /** The same mix for a long time at a low rate, to expose leaks and growing queues. */
   soak: { ...web, ...mobile },
@@ -82,9 +84,13 @@ export class Workload {
     this.#deck = kinds.flatMap((kind) => Array.from({ length: mix[kind] ?? 0 }, () => kind));
   }
 
+  get topics(): string[] {
+    return Array.from({ length: topicCount }, (_, i) => this.#topic(i));
+  }
+
   /** Publishes to each topic, so that reads find messages. */
   first(): Exchange[] {
-    return Array.from({ length: topicCount }, (_, i) => this.#publishOnMobile(this.#topic(i)));
+    return this.topics.map((topic) => this.#publishOnMobile(topic));
   }
 
   next(): Exchange {

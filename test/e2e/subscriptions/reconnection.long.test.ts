@@ -1,0 +1,54 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
+import { manySubscribers } from '../../fixtures/many-subscribers.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { until } from '../../fixtures/until.ts';
+import { userTokens } from '../../fixtures/user-tokens.ts';
+import { Audience } from '../../load/audience.ts';
+import { bodyOf, Published } from '../../load/published.ts';
+import { request } from '../clients.ts';
+import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
+
+const subscribers = 10_000;
+const topics = Array.from({ length: 100 }, (_, i) => `room/${i}`);
+const publishEveryMs = 200;
+const comeBackMs = 300_000;
+
+test('10,000 clients come back after their BFF was killed and miss nothing, while publishes succeed', async () => {
+  await using resources = new AsyncDisposableStack();
+  const { path: dataDir } = resources.use(await temporaryFolder());
+  // Real clients have different addresses; all other limits have their defaults.
+  const rate = JSON.stringify({ perSecond: 1_000_000, burst: 1_000_000 });
+  const environment = { ...manySubscribers(subscribers), GRAPEVINE_GATEWAY__RATE_LIMIT__ADDRESS: rate };
+  const cluster = resources.adopt(await startCluster({ dataDir, environment }), stopCluster);
+  const published = new Published();
+  const tokenOf = await userTokens(dataDir, 'room');
+  const audience = resources.use(await Audience.gather({ url: cluster.gateway, subscribers, topics, tokenOf, published }));
+  const allAreSubscribed = () => until('all are subscribed', async () => (await subscriptionsOf(cluster)) === subscribers, comeBackMs);
+  await allAreSubscribed();
+
+  const statuses: number[] = [];
+  const publish = async (topic: string): Promise<void> => {
+    const key = `message-${statuses.length}`;
+    const url = `${cluster.gateway}/mobile/v1/topics/${encodeURIComponent(topic)}/messages`;
+    const { status } = await request(url, { token: cluster.tokens.mobile, json: { body: bodyOf(key) } });
+    statuses.push(status);
+    if (status === 201) published.acknowledge(topic, key);
+  };
+  const outage = cluster.killAndAwait('bff-web').then(allAreSubscribed);
+  for (let turn = 0; !(await Promise.race([outage, delay(publishEveryMs, false)])); turn++) {
+    await publish(topics[turn % topics.length] ?? '');
+  }
+  for (const topic of topics) await publish(topic);
+
+  assert.deepEqual(new Set(statuses), new Set([201]));
+  const { passed, found } = await audience.check();
+  assert.ok(passed, found);
+  assert.deepEqual(await cluster.fatalLogLines(), []);
+});
+
+async function subscriptionsOf(cluster: Cluster): Promise<number> {
+  const metrics = await (await fetch(`${(await cluster.process('bff-web')).http}/metrics`)).text();
+  return Number(/^grapevine_web_socket_subscriptions\S* (\d+)$/m.exec(metrics)?.[1]);
+}
