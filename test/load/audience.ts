@@ -1,10 +1,10 @@
+import { createHistogram } from 'node:perf_hooks';
 import { connect, type Grapevine, type LiveMessage } from '@grapevine/client/connect.ts';
 import { Agent, fetch } from 'undici';
 import { until } from '../fixtures/until.ts';
 import type { UserTokens } from '../fixtures/user-tokens.ts';
 import type { Check } from './check-cluster.ts';
 import { keyIn, type Published } from './published.ts';
-import { createHistogram } from 'node:perf_hooks';
 
 export interface AudienceOptions {
   /** The gateway. */
@@ -114,8 +114,8 @@ export class Audience implements Disposable {
     for (const [topic, keys] of this.#options.published.topics()) {
       const unseen = this.#deliveries.size >= maxRecorded ? 0 : this.#seatsOf(topic);
       for (const key of keys.difference(this.#earlier)) {
-missing += this.#deliveries.get(key)?.received.filter((has) => has === 0).length ?? unseen;
-}
+        missing += this.#deliveries.get(key)?.received.filter((has) => has === 0).length ?? unseen;
+      }
     }
     return missing;
   }

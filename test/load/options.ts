@@ -82,11 +82,14 @@ export function readOptions(
   if (values.token !== undefined && values.target === undefined) {
     throw new RangeError('--token needs --target: the tokens of a local cluster are found automatically.');
   }
-  if (values.subscribers !== undefined && scenario !== 'live') throw new RangeError('--subscribers needs --scenario live.');
+  if (values.subscribers !== undefined && scenario !== 'live')
+    throw new RangeError('--subscribers needs --scenario live.');
   const isSoak = scenario === 'soak';
   return {
     scenario,
-    ...(scenario === 'live' && { subscribers: wholeNumber('subscribers', values.subscribers ?? '1000', maxSubscribers) }),
+    ...(scenario === 'live' && {
+      subscribers: wholeNumber('subscribers', values.subscribers ?? '1000', maxSubscribers),
+    }),
     loop:
       values.connections === undefined
         ? { kind: 'open', rate: number('rate', values.rate ?? defaultRates[scenario] ?? '200', 1, maxRate) }

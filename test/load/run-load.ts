@@ -3,8 +3,8 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import { request, WebClient } from '../e2e/clients.ts';
 import { userTokens } from '../fixtures/user-tokens.ts';
-import { Audience } from './audience.ts';
 import { thisMachine } from '../report/machine.ts';
+import { Audience } from './audience.ts';
 import { type Check, checkMessages, checkRoots, countNodes } from './check-cluster.ts';
 import { closedLoop } from './closed-loop.ts';
 import { type Convergence, watchConvergence } from './convergence.ts';
@@ -20,7 +20,10 @@ import type { OwnTarget, Target } from './target.ts';
 import { Workload } from './workload.ts';
 
 export interface LoadRun {
-  readonly options: Pick<LoadOptions, 'scenario' | 'loop' | 'subscribers' | 'seconds' | 'chaos' | 'maxP99Ms' | 'maxErrorRate'>;
+  readonly options: Pick<
+    LoadOptions,
+    'scenario' | 'loop' | 'subscribers' | 'seconds' | 'chaos' | 'maxP99Ms' | 'maxErrorRate'
+  >;
   /** Required for faults: a temporary cluster. */
   readonly target: Target | OwnTarget;
   readonly random: Random;
@@ -89,7 +92,11 @@ export async function runLoad(run: LoadRun, signal: AbortSignal): Promise<LoadRe
 }
 
 /** Starts the subscribers of the scenario, if it has any. Those of a remote cluster share its token, because its keys are not known. */
-async function gatherAudience({ options, target, onEvent }: LoadRun, { topics, prefix }: Workload, published: Published) {
+async function gatherAudience(
+  { options, target, onEvent }: LoadRun,
+  { topics, prefix }: Workload,
+  published: Published,
+) {
   const { subscribers } = options;
   if (subscribers === undefined) return undefined;
   const { url, dataDir, tokens } = target;

@@ -3,8 +3,8 @@ import type { ExecutionResult } from 'graphql';
 import { getSSEProcessor, isAsyncIterable, type Plugin } from 'graphql-yoga';
 import type { GraphContext, HttpContext } from '../graphql/graph-context.ts';
 import { presentResult, type ReportFor } from '../graphql/graphql-errors.ts';
-import { subscriberResults } from '../subscriptions/subscriber-results.ts';
 import { eventStream } from './accepted-types.ts';
+import { subscriberResults } from './subscriber-results.ts';
 
 /** The responses of the subscriptions that are open. */
 export type OpenStreams = Set<ServerResponse>;

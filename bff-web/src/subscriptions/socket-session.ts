@@ -1,5 +1,6 @@
 import type { Socket } from 'node:net';
 import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
+import { slowReader } from '@grapevine/shared/cluster-client/read-timeout.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { type ExecutionResult, type GraphQLError, locatedError } from 'graphql';
@@ -18,7 +19,6 @@ import { MessageBudget, messagesPerSecond } from './message-budget.ts';
 import type { EncodedResult } from './shared-results.ts';
 import { type OperationParts, startOperation } from './socket-operations.ts';
 import { SocketWriter } from './socket-writer.ts';
-import { type Subscriber, type SubscriberResults, subscriberResults } from './subscriber-results.ts';
 
 export interface SessionParts extends OperationParts {
   readonly reportFor: ReportFor;
@@ -30,6 +30,8 @@ export interface SessionParts extends OperationParts {
 
 /** Time for the first message of a client, in milliseconds. */
 const initTimeoutMs = 10_000;
+/** Every result repeats the id of its operation. Clients use counters or UUIDs. */
+const maxIdLength = 1_024;
 
 /** Why a connection is closed, with code and reason. */
 const violations = {
@@ -49,7 +51,7 @@ interface Operation {
   readonly id: string;
   readonly ended: AbortController;
   /** Those of a subscription that has started. */
-  results: SubscriberResults | undefined;
+  results: AsyncIterator<ExecutionResult> | undefined;
 }
 
 /**
@@ -61,7 +63,6 @@ export class SocketSession {
   readonly #writer: SocketWriter;
   readonly #caller: Caller;
   readonly #parts: SessionParts;
-  readonly #subscriber: Subscriber;
   readonly #budget: MessageBudget;
   readonly #operations = new Map<string, Operation>();
   /** Undefined once the client has sent `connection_init`. */
@@ -69,16 +70,10 @@ export class SocketSession {
 
   constructor(socket: WebSocket, connection: Socket, caller: Caller, parts: SessionParts) {
     this.#socket = socket;
-    this.#writer = new SocketWriter(socket, connection);
+    this.#writer = new SocketWriter(socket, connection, parts.slowReaderMs);
     this.#caller = caller;
     this.#parts = parts;
     this.#budget = new MessageBudget(parts.clock);
-    this.#subscriber = {
-      present: (result) =>
-        result.errors === undefined ? result : presentErrors(result, parts.reportFor(caller.requestId)),
-      readTimeoutMs: parts.slowReaderMs,
-      cut: () => socket.terminate(),
-    };
     this.#initTimer = setTimeout(() => this.#close('noInit'), initTimeoutMs);
     socket.on('message', (data) => this.#receive(String(data)));
     socket.on('close', () => {
@@ -110,6 +105,7 @@ export class SocketSession {
         return undefined;
       case MessageType.Subscribe:
         if (!isAcknowledged) return 'beforeInit';
+        if (message.id.length > maxIdLength) return 'invalidMessage';
         if (this.#operations.has(message.id)) return 'idInUse';
         void this.#start(message.id, message.payload);
         return undefined;
@@ -117,7 +113,8 @@ export class SocketSession {
         this.#end(message.id);
         return undefined;
       case MessageType.Ping:
-        this.#send({ type: MessageType.Pong });
+        // Responses to a client that reads nothing would pile up.
+        if (!this.#writer.isFull) this.#send({ ...message, type: MessageType.Pong });
         return undefined;
       case MessageType.Pong:
         return undefined;
@@ -139,41 +136,49 @@ export class SocketSession {
       this.#operations.size > max
         ? { errors: [graphQLErrorOf(tooMany(max))] }
         : await startOperation(this.#parts, payload, { ...this.#caller, signal: operation.ended.signal });
-    if (isAsyncIterable(outcome)) void this.#stream(operation, subscriberResults(outcome, this.#subscriber));
+    if (isAsyncIterable(outcome)) void this.#stream(operation, outcome[Symbol.asyncIterator]());
     // Only errors of fields have a path. Others mean that nothing was executed.
     else if (outcome.errors?.every(({ path }) => path === undefined)) this.#fail(operation, outcome.errors);
     else this.#respond(operation, outcome);
   }
 
   #respond(operation: Operation, result: ExecutionResult): void {
-    if (this.#isOpen(operation)) void this.#sendResult(operation, this.#subscriber.present(result));
-    this.#finish(operation, { id: operation.id, type: MessageType.Complete });
+    if (this.#isOpen(operation)) void this.#sendResult(operation, result);
+    this.#complete(operation);
   }
 
   /** The next event is read only when the client can take it. */
-  async #stream(operation: Operation, results: SubscriberResults): Promise<void> {
-    if (!this.#isOpen(operation)) return void results.return();
+  async #stream(operation: Operation, results: AsyncIterator<ExecutionResult>): Promise<void> {
     operation.results = results;
+    if (!this.#isOpen(operation)) return stop(operation);
     try {
-      for await (const result of results) {
-        if (!this.#isOpen(operation)) return;
-        const drained = this.#sendResult(operation, result);
-        if (drained !== undefined) await drained;
+      for (let step = await results.next(); !step.done && this.#isOpen(operation); step = await results.next()) {
+        const drained = this.#sendResult(operation, step.value);
+        if (drained === undefined || (await drained)) continue;
+        return this.#respond(operation, { errors: [graphQLErrorOf(slowReader(this.#parts.slowReaderMs))] });
       }
-      this.#finish(operation, { id: operation.id, type: MessageType.Complete });
+      this.#complete(operation);
     } catch (error) {
       this.#fail(operation, [locatedError(error, undefined)]);
     }
   }
 
-  #sendResult({ id }: Operation, result: EncodedResult): Promise<void> | undefined {
-    const payload = result.stringify?.() ?? JSON.stringify(result);
+  #sendResult({ id }: Operation, result: EncodedResult): Promise<boolean> | undefined {
+    const payload = result.stringify?.() ?? JSON.stringify(this.#present(result));
     return this.#writer.send(`{"id":${JSON.stringify(id)},"type":"next","payload":${payload}}`);
+  }
+
+  #present(result: ExecutionResult): ExecutionResult {
+    return presentErrors(result, this.#parts.reportFor(this.#caller.requestId));
+  }
+
+  #complete(operation: Operation): void {
+    this.#finish(operation, { id: operation.id, type: MessageType.Complete });
   }
 
   #fail(operation: Operation, errors: readonly GraphQLError[]): void {
     if (!this.#isOpen(operation)) return;
-    const payload = this.#subscriber.present({ errors }).errors?.map((error) => error.toJSON()) ?? [];
+    const payload = this.#present({ errors }).errors?.map((error) => error.toJSON()) ?? [];
     this.#finish(operation, { id: operation.id, type: MessageType.Error, payload });
   }
 
@@ -191,21 +196,22 @@ export class SocketSession {
   #end(id: string): void {
     const operation = this.#operations.get(id);
     this.#operations.delete(id);
-    operation?.ended.abort(ended);
-    void operation?.results?.return();
+    if (operation !== undefined) stop(operation);
   }
 
-  /** While the client reads nothing, its messages are not read either: their responses would pile up. */
   #send(message: Message): void {
-    const drained = this.#writer.send(JSON.stringify(message));
-    if (drained === undefined) return;
-    this.#socket.pause();
-    void drained.then(() => this.#socket.resume());
+    void this.#writer.send(JSON.stringify(message));
   }
 }
 
 /** One reason for all: creating an error takes longer than ending a subscription. */
-const ended = new DOMException('The operation has ended.', 'AbortError');
+const endReason = new DOMException('The operation has ended.', 'AbortError');
+
+function stop({ ended, results }: Operation): void {
+  ended.abort(endReason);
+  // Errors of a source that is no longer read are ignored.
+  results?.return?.().catch(() => undefined);
+}
 
 function messageIn(text: string): Message | undefined {
   try {

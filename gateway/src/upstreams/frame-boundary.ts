@@ -1,53 +1,47 @@
-/** Bytes before the payload: 2, at most 8 for the extended length, and 4 for the masking key (RFC 6455 section 5.2). */
-const maxHeaderBytes = 14;
-
 /**
- * Follows the lengths of WebSocket frames to find their ends. The gateway's own frame may only be sent between two
+ * Follows the lengths of WebSocket frames to find their ends (RFC 6455 section 5.2). The gateway's own frame may only be sent between two
  * frames; inside one it would become part of the payload. Frames are not unmasked, checked or stored.
  */
 export class FrameBoundary {
-  readonly #header = new Uint8Array(maxHeaderBytes);
+  /** Bytes of the current header that were read. */
   #headerBytes = 0;
-  #payloadLeft = 0n;
+  /** Bytes of the extended length and of the masking key, as the second byte of the header announces them. */
+  #lengthBytes = 0;
+  #maskBytes = 0;
+  /** Incomplete until the header has ended. */
+  #payloadLeft = 0;
 
   /** Whether the bytes so far end with a complete frame. */
   get reached(): boolean {
-    return this.#headerBytes === 0 && this.#payloadLeft === 0n;
+    return this.#headerBytes === 0 && this.#payloadLeft === 0;
   }
 
   /** Reads `chunk`, with `stopAtFirst` only up to the first boundary. Returns the number of bytes read. */
   read(chunk: Uint8Array, stopAtFirst: boolean): number {
     let at = 0;
     while (at < chunk.length && !(stopAtFirst && this.reached)) {
-      at = this.#payloadLeft > 0n ? this.#skipPayload(chunk, at) : this.#readHeader(chunk, at);
+      if (this.#headerBytes === 0 && this.#payloadLeft > 0) {
+        const skipped = Math.min(this.#payloadLeft, chunk.length - at);
+        this.#payloadLeft -= skipped;
+        at += skipped;
+      } else {
+        this.#readHeader(chunk[at++] ?? 0);
+      }
     }
     return at;
   }
 
-  #skipPayload(chunk: Uint8Array, at: number): number {
-    const available = chunk.length - at;
-    const skipped = this.#payloadLeft < BigInt(available) ? Number(this.#payloadLeft) : available;
-    this.#payloadLeft -= BigInt(skipped);
-    return at + skipped;
-  }
-
-  /** Reads one byte of the header. A complete header contains the length of the payload. */
-  #readHeader(chunk: Uint8Array, at: number): number {
-    this.#header[this.#headerBytes++] = chunk[at] ?? 0;
-    const second = this.#header[1] ?? 0;
-    const lengthCode = second & 0x7f;
-    const lengthBytes = lengthCode === 127 ? 8 : lengthCode === 126 ? 2 : 0;
-    const maskBytes = (second & 0x80) === 0 ? 0 : 4;
-    if (this.#headerBytes >= 2 && this.#headerBytes === 2 + lengthBytes + maskBytes) {
-      this.#payloadLeft = lengthBytes === 0 ? BigInt(lengthCode) : this.#extendedLength(lengthBytes);
-      this.#headerBytes = 0;
+  #readHeader(byte: number): void {
+    const position = this.#headerBytes++;
+    if (position === 0) return;
+    if (position === 1) {
+      const lengthCode = byte & 0x7f;
+      this.#lengthBytes = lengthCode === 127 ? 8 : lengthCode === 126 ? 2 : 0;
+      this.#maskBytes = (byte & 0x80) === 0 ? 0 : 4;
+      if (this.#lengthBytes === 0) this.#payloadLeft = lengthCode;
+    } else if (position < 2 + this.#lengthBytes) {
+      this.#payloadLeft = this.#payloadLeft * 256 + byte;
     }
-    return at + 1;
-  }
-
-  #extendedLength(bytes: number): bigint {
-    let length = 0n;
-    for (let index = 0; index < bytes; index++) length = (length << 8n) | BigInt(this.#header[2 + index] ?? 0);
-    return length;
+    if (this.#headerBytes === 2 + this.#lengthBytes + this.#maskBytes) this.#headerBytes = 0;
   }
 }

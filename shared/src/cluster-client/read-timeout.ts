@@ -59,7 +59,8 @@ export function withReadTimeout<Item>(
   };
 }
 
-function slowReader(readTimeoutMs: number): GrapevineError {
+/** The error for a client that has not read in time. */
+export function slowReader(readTimeoutMs: number): GrapevineError {
   return new GrapevineError(
     'SLOW_READER',
     `Expected the client to read each event within ${readTimeoutMs} ms. No message is lost: continue with the last token as since.`,

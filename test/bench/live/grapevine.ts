@@ -32,7 +32,11 @@ export const startGrapevine: StartLiveServer = async (dataDir, sockets) => {
       return socket;
     },
     publish: (topic, body) =>
-      post(`${cluster.gateway}/mobile/v1/topics/${encodeURIComponent(topic)}/messages`, JSON.stringify({ body }), headers),
+      post(
+        `${cluster.gateway}/mobile/v1/topics/${encodeURIComponent(topic)}/messages`,
+        JSON.stringify({ body }),
+        headers,
+      ),
     [Symbol.asyncDispose]: () => stopCluster(cluster),
   };
 };

@@ -58,7 +58,9 @@ export async function subscribeAll(
   };
   for (let first = 0; first < sockets; first += openedAtOnce) {
     // A refused user shows as missing deliveries.
-    await Promise.allSettled(Array.from({ length: Math.min(openedAtOnce, sockets - first) }, (_, i) => open(first + i)));
+    await Promise.allSettled(
+      Array.from({ length: Math.min(openedAtOnce, sockets - first) }, (_, i) => open(first + i)),
+    );
   }
 }
 

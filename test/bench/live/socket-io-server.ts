@@ -21,7 +21,13 @@ const socketIo = rival('socket.io') as { Server: new (server: Server, options: o
 const secret = Buffer.from(process.argv[2] ?? '', 'hex');
 const server = createServer(async (request, response) => {
   const { topic, body } = (await json(request)) as { topic: string; body: string };
-  io.to(topic).emit('message', { id: randomUUID(), topic, author: 'mobile', createdAt: new Date().toISOString(), body });
+  io.to(topic).emit('message', {
+    id: randomUUID(),
+    topic,
+    author: 'mobile',
+    createdAt: new Date().toISOString(),
+    body,
+  });
   response.end('{}');
 });
 const io = new socketIo.Server(server, { transports: ['websocket'] });

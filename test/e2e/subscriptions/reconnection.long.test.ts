@@ -24,8 +24,11 @@ test('10,000 clients come back after their BFF was killed and miss nothing, whil
   const cluster = resources.adopt(await startCluster({ dataDir, environment }), stopCluster);
   const published = new Published();
   const tokenOf = await userTokens(dataDir, 'room');
-  const audience = resources.use(await Audience.gather({ url: cluster.gateway, subscribers, topics, tokenOf, published }));
-  const allAreSubscribed = () => until('all are subscribed', async () => (await subscriptionsOf(cluster)) === subscribers, comeBackMs);
+  const audience = resources.use(
+    await Audience.gather({ url: cluster.gateway, subscribers, topics, tokenOf, published }),
+  );
+  const allAreSubscribed = () =>
+    until('all are subscribed', async () => (await subscriptionsOf(cluster)) === subscribers, comeBackMs);
   await allAreSubscribed();
 
   const statuses: number[] = [];
