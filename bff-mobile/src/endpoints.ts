@@ -2,6 +2,7 @@ import type { Endpoint } from './endpoint.ts';
 import { consistencyEndpoints } from './routes/consistency.ts';
 import { deadLetterEndpoints } from './routes/dead-letters.ts';
 import { messageEndpoints } from './routes/message.ts';
+import { countEndpoints } from './routes/message-count.ts';
 import { outboxEndpoints } from './routes/outbox.ts';
 import { publishEndpoints } from './routes/publish.ts';
 import { queueEndpoints } from './routes/queues.ts';
@@ -14,6 +15,7 @@ import { topicEndpoints } from './routes/topics.ts';
 export const endpoints: readonly Endpoint[] = [
   ...topicEndpoints,
   ...pageEndpoints,
+  ...countEndpoints,
   ...publishEndpoints,
   ...messageEndpoints,
   ...syncEndpoints,

@@ -310,3 +310,31 @@ test('rejects invalid queries, cursors, tokens and keys', async () => {
   const longKey = post({ body: 'x' }, { 'idempotency-key': 'k'.repeat(129) });
   assert.deepEqual((await refusal(messagesOf('t'), longKey)).slice(0, 2), [400, 'INVALID_ARGUMENT']);
 });
+
+test('reads the history of a key in both directions, also if a node finds nothing of it on a page', async () => {
+  for (let i = 0; i < 30; i++) await mobile.publish('edited', `m${i}`, { key: i % 29 === 0 ? 'a&b' : 'other' });
+  for (const [parameter, start] of [
+    ['after', ''],
+    ['before', '&before=end'],
+  ]) {
+    const bodies = [];
+    for (let position = start; position !== undefined; ) {
+      const { items, next } = await page(messagesOf('edited', `?limit=1&key=a%26b${position}`));
+      bodies.push(...items.map(({ body }) => body));
+      position = next === null ? undefined : `&${parameter}=${next}`;
+    }
+    assert.deepEqual(bodies, parameter === 'after' ? ['m0', 'm29'] : ['m29', 'm0']);
+  }
+});
+
+test('counts the messages after a cursor or a token', async () => {
+  const count = async (query: string) => (await mobile.call(`/topics/unread/count${query}`)).json();
+  const { token } = await mobile.publish('unread', 'read');
+  const { resume } = await page(messagesOf('unread'));
+  await mobile.publish('unread', 'new');
+  assert.deepEqual(await count(''), { count: 2, exact: true });
+  assert.deepEqual(await count(`?after=${resume}`), { count: 1, exact: true });
+  assert.deepEqual(await count(`?since=${token}`), { count: 1, exact: true });
+  assert.equal((await count(`?after=${resume}&since=${token}`)).code, 'INVALID_ARGUMENT');
+  assert.equal((await count('?after=x')).code, 'INVALID_CURSOR');
+});

@@ -2,6 +2,7 @@ import { decodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
 import { encodeCursor } from '@grapevine/shared/contracts/cursor.ts';
 import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
 import { tokenSchema } from '@grapevine/shared/contracts/identifiers.ts';
+import { messageFilterSchema } from '@grapevine/shared/contracts/message-filter.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { topicOfSegment, topicSegmentSchema } from '@grapevine/shared/contracts/topic-name.ts';
 import type { BffRequest } from '@grapevine/shared/http/bff-server.ts';
@@ -29,6 +30,9 @@ export const topicParameter: Parameter = {
 const messagesQuerySchema = z
   .strictObject({
     limit: limitSchema,
+    key: messageFilterSchema.shape.key.describe(
+      'Only messages with this key: its history, or in a state its newest message.',
+    ),
     after: cursorSchema.optional().describe('`next` or `resume` of a page that was read forward.'),
     before: cursorSchema
       .optional()
@@ -113,11 +117,12 @@ async function readPage<Body>(
   if (unchanged !== undefined) return { status: 304, headers: { ...unchanged, ...sharedPage(request) } };
 
   const topic = topicOf(request);
-  const { limit, after, before } = query;
+  const { limit, key, after, before } = query;
   const isBackward = before !== undefined;
   const { writes } = cluster;
   const page = await cluster.messages(caller, topic, {
     limit,
+    key,
     after,
     before: before === endOfTopic ? undefined : before,
     direction: isBackward ? 'backward' : 'forward',
@@ -126,7 +131,8 @@ async function readPage<Body>(
   });
   const { items, end, hasNext, hasPrevious, token } = page;
   const [first] = items;
-  const earlier = isBackward && hasPrevious && first !== undefined ? encodeCursor(first) : undefined;
+  // Nodes of release 0.2.0 search for a key, and can stop before they find a message.
+  const earlier = isBackward && hasPrevious ? (page.stop ?? (first && encodeCursor(first))) : undefined;
   const later = !isBackward && hasNext ? end : undefined;
   const next = earlier ?? later ?? null;
   const { digest } = page.topic;

@@ -167,3 +167,22 @@ test('requests without the signature of a gateway are rejected, and malformed on
     'UNSUPPORTED_MEDIA_TYPE',
   ]);
 });
+
+test('counts the messages after a cursor or a token', async () => {
+  const messages = service.messages(protocols[0]);
+  const topic = 'unread';
+  await messages.publish({ message: { topic, body: 'read' } });
+  const page = await messages.list({ topic });
+  const { consistencyToken } = (await messages.publish({ message: { topic, body: 'new' } })).published;
+  const counts = [];
+  for (const position of [{}, { after: page.endCursor }, { since: page.consistencyToken }]) {
+    const { count, exact } = await messages.count({ topic, consistencyToken, ...position });
+    counts.push([count, exact]);
+  }
+  assert.deepEqual(counts, [
+    [2, true],
+    [1, true],
+    [1, true],
+  ]);
+  assert.equal((await failureOf(messages.count({ topic, since: 'x' }))).code, 'INVALID_CURSOR');
+});

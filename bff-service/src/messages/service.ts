@@ -1,8 +1,11 @@
 import type { ServiceImpl } from '@connectrpc/connect';
 import { hashSchema } from '@grapevine/shared/contracts/identifiers.ts';
+import { requirePosition } from '@grapevine/shared/contracts/message-count.ts';
+import { requireTopicName } from '@grapevine/shared/contracts/topic-name.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { parseInput } from '@grapevine/shared/http/parse.ts';
 import type { Messages } from '../generated/grapevine/v1/messages_pb.ts';
+import { given } from '../given.ts';
 import { callerOf, cutterOf } from '../rpc/rpc-call.ts';
 import { listMessages, readToken } from './list.ts';
 import { messageView } from './message-fields.ts';
@@ -25,6 +28,12 @@ export function messagesService(ports: StreamPorts): ServiceImpl<typeof Messages
       return { message: messageView(message) };
     },
     list: (request, context) => listMessages(cluster, context, request),
+    count: async ({ topic, after, since, consistencyToken }, context) =>
+      cluster.call(callerOf(context, 'countMessages'), 'countMessages', {
+        topic: requireTopicName(topic),
+        ...requirePosition({ after: given(after), since: given(since) }),
+        consistency: readToken(consistencyToken),
+      }),
     subscribe: (request, context) => subscribe(ports, callerOf(context, 'stream'), request, cutterOf(context)),
   };
 }

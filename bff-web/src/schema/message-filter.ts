@@ -1,14 +1,16 @@
 import type { PageRequest } from '@grapevine/shared/cluster-client/cluster-client.ts';
+import { messageFilterSchema, normalFilter } from '@grapevine/shared/contracts/message-filter.ts';
 import { parseInput } from '@grapevine/shared/http/parse.ts';
 import { z } from 'zod';
 import { builder, type FieldRules } from './builder.ts';
 
 const MessageFilterType = builder.inputType('MessageFilter', {
   description:
-    'Only messages that match all conditions. A replica searches about 500 messages per page, so a page filtered by `author` or `key` may have fewer items than requested, or none, although `hasNextPage` is true. Continue with `endCursor` (backward: `hasPreviousPage` and `startCursor`).',
+    'Only messages that match all conditions. A replica searches about 500 messages per page, so a page filtered by `author` or `headers` may have fewer items than requested, or none, although `hasNextPage` is true. Continue with `endCursor` (backward: `hasPreviousPage` and `startCursor`).',
   fields: (t) => ({
     author: t.string({ description: 'The principal that published it.' }),
-    key: t.string(),
+    key: t.string({ description: 'Selects the history of a key, including messages that end it.' }),
+    headers: t.field({ type: 'JSON', description: 'An object of names and text values. Other headers do not matter.' }),
     from: t.field({ type: 'DateTime', description: 'Earliest `createdAt`, inclusive.' }),
     until: t.field({ type: 'DateTime', description: 'Latest `createdAt`, exclusive.' }),
   }),
@@ -23,7 +25,7 @@ const nameSchema = z
   .nullish();
 const namesSchema = z.object({ author: nameSchema, key: nameSchema });
 
-/** Cost of a search by author or key, compared with the time for one field. */
+/** Cost of a search by author or headers, compared with the time for one field. */
 const searchCost = 20;
 
 /** Returns the additional cost of a field with a filter. */
@@ -42,10 +44,18 @@ export const filterArguments = () =>
 /** Converts a filter for the request to a node. Clock values begin in 1970, so earlier times are replaced by 0. */
 export function readFilter(
   filter: MessageFilter | null | undefined,
-): Pick<PageRequest, 'author' | 'key' | 'fromMs' | 'untilMs'> {
+): Pick<PageRequest, 'author' | 'key' | 'headers' | 'fromMs' | 'untilMs'> {
   const msOf = (moment: Date | null | undefined): number | undefined =>
     moment == null ? undefined : Math.max(0, moment.getTime());
   const { from, until } = filter ?? {};
   const { author, key } = parseInput(namesSchema, { author: filter?.author, key: filter?.key }, 'filter');
-  return { author: author ?? undefined, key: key ?? undefined, fromMs: msOf(from), untilMs: msOf(until) };
+  const { headers } =
+    normalFilter(parseInput(messageFilterSchema, { headers: filter?.headers ?? undefined }, 'filter')) ?? {};
+  return {
+    author: author ?? undefined,
+    key: key ?? undefined,
+    headers: headers && JSON.stringify(headers),
+    fromMs: msOf(from),
+    untilMs: msOf(until),
+  };
 }

@@ -141,7 +141,12 @@ test('a filter by author, key and time works over pages that end early, in both 
     assert.equal((await all({ from: after }, forward)).found.length, 0);
   }
   assert.equal((await all({ until: '1960-01-01T00:00:00+01:00' }, true)).found.length, 0);
-  for (const filter of [{ author: 'a'.repeat(257) }, { key: '\ud800' }]) {
+  for (const filter of [
+    { author: 'a'.repeat(257) },
+    { key: '\ud800' },
+    { headers: { colour: 1 } },
+    { headers: 'red' },
+  ]) {
     const asked = 'query ($filter: MessageFilter) { messages(topic: "searched", filter: $filter) { totalCount } }';
     const { status, errors } = await web.graph(asked, { filter });
     assert.deepEqual([status, errors[0]?.extensions.code], [200, 'INVALID_ARGUMENT']);

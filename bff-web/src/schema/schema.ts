@@ -2,6 +2,7 @@ import { builder } from './builder.ts';
 import './scalars.ts';
 import './node.ts';
 import './topic.ts';
+import './message-count.ts';
 import './publish.ts';
 import './erase-message.ts';
 import './message-schema.ts';

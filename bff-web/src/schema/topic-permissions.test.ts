@@ -42,6 +42,7 @@ const argumentsOf = () => ({
     { topic: secret.topic, last: 2, filter: { author: insider.subject } },
     { topic: secret.topic, first: 2, newestPerKey: true },
   ],
+  'Query.messageCount': [{ topic: secret.topic }],
   'Query.message': [{ id: secretId }],
   'Query.inclusionProof': [{ id: secretId }],
   'Query.node': [{ id: secretId }, { id: topicId(secret.topic) }],
@@ -73,6 +74,7 @@ test('a topic that the caller may not read looks like one that does not exist', 
   const document = (topic) => `{
     topic(name: "${topic}") { count }
     node(id: "${topicId(topic)}") { id }
+    messageCount(topic: "${topic}") { count exact }
     messages(topic: "${topic}", first: 1) { totalCount edges { cursor } pageInfo { hasNextPage endCursor } }
   }`;
   const [hidden, missing] = [

@@ -24,6 +24,7 @@ const reads = () => ({
   '/v1/topics': ['', '?after=team', '?limit=1'],
   '/v1/topics/:topic': [''],
   '/v1/topics/:topic/messages': ['', '?direction=backward'],
+  '/v1/topics/:topic/count': [''],
   '/v1/topics/:topic/state': ['', '?key=apollo'],
   '/v1/sync': [
     '',
@@ -86,7 +87,6 @@ test('a batch with one topic that the caller may not write is rejected, with the
 
 /** Whether a response has a part of the secret message. Requests and errors repeat its topic or id, but not its body. */
 function isAbout({ status, text }) {
-  return (
-    status === 200 && (text.includes(secret.body) || text.includes(`"id":"${id}"`) || text.includes(`"digest":"${id}"`))
-  );
+  const traces = [secret.body, `"id":"${id}"`, `"digest":"${id}"`, '"count":1,"exact"'];
+  return status === 200 && traces.some((trace) => text.includes(trace));
 }

@@ -7,6 +7,8 @@ export const limits = {
   /** Items in one page; a page of full-size bodies stays below 26 MiB. */
   pageSize: 100,
   defaultPageSize: 20,
+  /** Messages that one count reaches: more than a badge shows, and as much work for a node as a page. */
+  countedMessages: 1_000,
   /** Ids in one batch read: the URL stays below half of Node's 16 KiB header limit. */
   idsPerRead: 100,
   /** Nodes that one publish can wait for. */

@@ -41,7 +41,7 @@ export const messagesResponseSchema = z.object({
   hasNext: z.boolean(),
   hasPrevious: z.boolean(),
   /**
-   * The cursor to continue a search by author or key that ended before it found `limit` messages, because a node limits how many
+   * The cursor to continue a search by author or headers that ended before it found `limit` messages, because a node limits how many
    * messages one request searches.
    */
   stop: z.string().optional(),

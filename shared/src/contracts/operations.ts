@@ -11,6 +11,7 @@ import { forgetRequestSchema, forgetResponseSchema } from './forget.ts';
 import { hashSchema, originSchema } from './identifiers.ts';
 import { limits } from './limits.ts';
 import { messageSchema } from './message.ts';
+import { messageCountSchema } from './message-count.ts';
 import * as schemas from './message-schema.ts';
 import * as api from './node-api.ts';
 import type { DecodedResponse, Operation, SentRequest } from './operation.ts';
@@ -52,6 +53,8 @@ const pageQuery = consistentQuery.extend({
   direction: z.enum(['forward', 'backward']).default('forward'),
   author: textParameter.optional(),
   key: textParameter.optional(),
+  /** The `headers` of a `MessageFilter`. Nodes of release 0.2.0 reject it. */
+  headers: jsonParameter.optional(),
   /** By the time of the messages' clock values: from `fromMs` (inclusive) to `untilMs` (exclusive). */
   fromMs: timeParameter.optional(),
   untilMs: timeParameter.optional(),
@@ -93,6 +96,14 @@ const messageOperations = {
   readPage: { ...ofTopic, path: '/v1/topics/:topic/messages', query: pageQuery, response: api.messagesResponseSchema },
   /** Like `readPage`, but only the newest message of each key, without keys that ended. */
   readState: { ...ofTopic, path: '/v1/topics/:topic/state', query: pageQuery, response: api.messagesResponseSchema },
+  /** Counts from a `ReaderPosition`; `after` is a whole cursor. Nodes of release 0.2.0 respond with `NOT_FOUND`, so that others are asked. */
+  countMessages: {
+    ...ofTopic,
+    path: '/v1/topics/:topic/count',
+    query: consistentQuery.extend({ after: textParameter.optional(), since: textParameter.optional() }),
+    response: messageCountSchema,
+    node: 'withData',
+  },
   /** Throws `NOT_FOUND` if the topic has no messages. */
   readTopic: { ...ofTopic, path: '/v1/topics/:topic', query: consistentQuery, response: api.topicSchema },
   /** Topics in byte order of their names, after the name `after`. */

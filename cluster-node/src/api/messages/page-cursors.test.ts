@@ -8,7 +8,8 @@ import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import type { CheckedSegment } from '../../storage/store/log-store.ts';
 import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
 import type { StoredEntry } from '../../storage/views/stored-entry.ts';
-import { boundsOf, cursorsOf } from './page-cursors.ts';
+import type { Views } from '../../storage/views/views.ts';
+import { boundsOf, cursorsOf, progressAt } from './page-cursors.ts';
 
 const topic = 'news';
 
@@ -104,6 +105,7 @@ class Reader {
     const { random, nodes } = this.#world;
     const views = nodes[random.below(nodes.length)]?.log.views;
     assert.ok(views !== undefined);
+    if (this.#key === undefined) this.#checkCounts(views);
     const limit = 1 + random.below(6);
     const bounds = boundsAfter(this.#cursor, 'forward');
     const page = views.page({ topic, limit, ...bounds, filter: { key: this.#key } });
@@ -125,6 +127,19 @@ class Reader {
       all.some((id) => !known.has(id)),
     );
     return taken.length < page.items.length || page.hasNext;
+  }
+
+  /** A node counts the messages that this reader has not read, and those that another node lacks. */
+  #checkCounts(views: Views): void {
+    const { random, nodes } = this.#world;
+    const idsAt = (node: Views) =>
+      new Set(node.page({ topic, limit: 1_000, direction: 'forward' }).items.map(({ id }) => id));
+    const other = nodes[random.below(nodes.length)].log.views;
+    const lacking = idsAt(views).difference(idsAt(other));
+    assert.deepEqual(views.unread(topic, other.vector()), { count: lacking.size, exact: true });
+    if (this.#cursor === undefined) return;
+    const unread = idsAt(views).difference(new Set(this.read.map(({ id }) => id)));
+    assert.deepEqual(views.unread(topic, progressAt(this.#cursor)), { count: unread.size, exact: true });
   }
 }
 
@@ -155,7 +170,7 @@ test('a reader gets every message once and each log in order, regardless of the 
   assert.ok(late > 200, `only ${late} messages were late`);
 });
 
-test('a page ends early if late messages are among very many that have been read', async () => {
+test('a page or a count ends early if late messages are among very many that have been read', async () => {
   const { log } = await MemoryLogStore.open(nodeTreeHash);
   const [busy, late] = [new OriginLog('busy'), new OriginLog('late')];
   const many = Array.from({ length: 250 }, () => ({ topic, body: '' }));
@@ -167,6 +182,7 @@ test('a page ends early if late messages are among very many that have been read
   };
   const newest = read(undefined, 'backward');
   await log.commit([late.segment([{ topic }], startHlc - 1n), late.segment([{ topic }], startHlc + 44_999n)]);
+  assert.deepEqual(log.views.unread(topic, progressAt(newest.end)), { count: 1, exact: false });
   const [first, origins] = [read(newest.end, 'forward'), [late.id]];
   assert.deepEqual([first.items.map(({ entry }) => entry.origin), first.hasNext], [origins, true]);
   const second = read(first.end, 'forward');
@@ -187,4 +203,15 @@ test('the cursor of a reader stays the same until there is something new', async
   assert.equal(endAfter(end), end);
   await log.commit([one.segment([{ topic }], startHlc + 2n)]);
   assert.notEqual(endAfter(end), end);
+});
+
+test('a count stops at 1,000 messages', async () => {
+  const { log } = await MemoryLogStore.open(nodeTreeHash);
+  const origin = new OriginLog('busy');
+  const many = Array.from({ length: 250 }, () => ({ topic, body: '' }));
+  for (let i = 0; i < 4; i++) await log.commit([origin.segment(many)]);
+  assert.deepEqual(log.views.unread(topic, new Map()), { count: 1_000, exact: true });
+  await log.commit([origin.segment([{ topic }])]);
+  assert.deepEqual(log.views.unread(topic, new Map()), { count: 1_000, exact: false });
+  assert.deepEqual(log.views.unread(topic, new Map([[origin.id, 2]])), { count: 999, exact: true });
 });

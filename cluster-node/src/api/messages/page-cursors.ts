@@ -1,5 +1,11 @@
 /** Cursors for the position of a reader before and after a page of a topic. */
-import { decodeCursor, encodeCursor, notACursor, type TopicPosition } from '@grapevine/shared/contracts/cursor.ts';
+import {
+  decodeCursor,
+  encodeCursor,
+  notACursor,
+  splitCursor,
+  type TopicPosition,
+} from '@grapevine/shared/contracts/cursor.ts';
 import type { MessagesResponse } from '@grapevine/shared/contracts/node-api.ts';
 import { decodeWatermarks, encodeWatermarks } from '@grapevine/shared/contracts/watermarks.ts';
 import { hlcFromHex, hlcToHex } from '@grapevine/shared/log/hlc.ts';
@@ -43,6 +49,12 @@ export function cursorsOf(
       : { lateCursors: late.map((place) => cursorAt(place, encodeWatermarks(progress.upTo(place, held)))) }),
     end: cursorAt(last, common),
   };
+}
+
+/** Returns what the reader with this cursor has read. Throws `INVALID_CURSOR`. */
+export function progressAt(cursor: string): ReadProgress {
+  const { position, watermarks } = splitCursor(cursor);
+  return progressOf(decodeCursor(position), watermarks);
 }
 
 function progressOf(position: TopicPosition, text: string): ReadProgress {

@@ -1,21 +1,26 @@
 import { hash } from 'node:crypto';
-import { encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
+import { decodeToken, encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
 import { encodeCursor } from '@grapevine/shared/contracts/cursor.ts';
 import { watermarksHeader } from '@grapevine/shared/contracts/headers.ts';
+import { requirePosition } from '@grapevine/shared/contracts/message-count.ts';
+import { messageFilterSchema } from '@grapevine/shared/contracts/message-filter.ts';
 import type { Topic } from '@grapevine/shared/contracts/node-api.ts';
 import { requireTopicName } from '@grapevine/shared/contracts/topic-name.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { parseInput } from '@grapevine/shared/http/parse.ts';
 import type { NodeFacade } from '../../node-facade.ts';
 import type { MessageFilter } from '../../storage/views/message-filter.ts';
 import { messageJson } from '../../storage/views/message-json.ts';
 import { viewsFor } from '../authorize.ts';
 import { isUnchanged } from '../conditional.ts';
 import { type Exchange, type Handler, type Handlers, responded } from '../dispatcher.ts';
-import { boundsOf, cursorsOf } from './page-cursors.ts';
+import { boundsOf, cursorsOf, progressAt } from './page-cursors.ts';
 
 type PageQuery = Parameters<Handler<'readPage'>>[0];
 
-export function topicHandlers(service: NodeFacade): Handlers<'listTopics' | 'readTopic' | 'readPage' | 'readState'> {
+export function topicHandlers(
+  service: NodeFacade,
+): Handlers<'listTopics' | 'readTopic' | 'readPage' | 'readState' | 'countMessages'> {
   return {
     listTopics({ limit, after }, { identity, request, response }) {
       const start = after === undefined ? undefined : requireTopicName(after);
@@ -36,6 +41,12 @@ export function topicHandlers(service: NodeFacade): Handlers<'listTopics' | 'rea
     },
     readPage: pageHandler(service, false),
     readState: pageHandler(service, true),
+    countMessages({ topic, ...position }, { identity }) {
+      const { after, since } = requirePosition(position);
+      const views = viewsFor(identity, service);
+      if (after !== undefined) return views.unread(topic, progressAt(after));
+      return views.unread(topic, since === undefined ? new Map() : decodeToken(since));
+    },
   };
 }
 
@@ -78,8 +89,9 @@ function pageTag({ digest, count }: Topic, query: PageQuery, watermarks: string)
   return `W/"${digest}.${count}.${limit}.${direction}.${after ?? ''}.${before ?? ''}${chosen}"`;
 }
 
-function filterOf({ author, key, fromMs, untilMs }: PageQuery): MessageFilter {
-  return { author, key, fromMs, untilMs };
+function filterOf({ author, key, fromMs, untilMs, headers }: PageQuery): MessageFilter {
+  const checked = headers === undefined ? {} : parseInput(messageFilterSchema, { headers }, 'query');
+  return { author, key, fromMs, untilMs, ...checked };
 }
 
 function emptyTopic(name: string): Topic {

@@ -132,9 +132,16 @@ test('filters messages by author, key and time', async () => {
 test('a page of one author has its own entity tag', async () => {
   await using node = await TestNode.start();
   await node.publish({ messages: bodies(1) });
-  const tags = ['', '?author=a', '?author=b', '?key=a', '?fromMs=1', '?untilMs=1'].map(async (query) =>
-    (await node.get(`/v1/topics/a%2Fb/messages${query}`)).headers.get('etag'),
-  );
+  const tags = [
+    '',
+    '?author=a',
+    '?author=b',
+    '?key=a',
+    '?fromMs=1',
+    '?untilMs=1',
+    '?headers={"a":"1"}',
+    '?headers={"a":"2"}',
+  ].map(async (query) => (await node.get(`/v1/topics/a%2Fb/messages${query}`)).headers.get('etag'));
   assert.equal(new Set(await Promise.all(tags)).size, tags.length);
 });
 

@@ -20,8 +20,8 @@ export interface MessageFilter {
  */
 const maxEntriesRead = 512;
 const maxBytesRead = 4 * 1024 * 1024;
-/** Limit for already read messages that one page skips to find late ones among them. Skipping as many takes about 5 ms. */
-const maxSkipped = 10_000;
+/** Limit for already read messages that one page or count skips to find late ones among them. Skipping as many takes about 5 ms. */
+export const maxSkipped = 10_000;
 
 /** The places, both exclusive, between which all messages in the filter's time range are. */
 export function timeBounds({ fromMs, untilMs }: MessageFilter): { lower?: TopicPlace; upper?: TopicPlace } {

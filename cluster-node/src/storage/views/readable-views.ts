@@ -1,13 +1,25 @@
 import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
+import type { MessageCount } from '@grapevine/shared/contracts/message-count.ts';
 import type { Topic } from '@grapevine/shared/contracts/node-api.ts';
 import type { TopicAccess, TopicRange } from '@grapevine/shared/identity/topic-access.ts';
+import type { ReadProgress } from './read-progress.ts';
 import type { StoredEntry } from './stored-entry.ts';
 import type { Page, PageQuery, Views } from './views.ts';
 
 /** What a caller can read. */
 export type ReadableViews = Pick<
   Views,
-  'vector' | 'reach' | 'topics' | 'topic' | 'page' | 'message' | 'locate' | 'since' | 'stateSince' | 'erasures'
+  | 'vector'
+  | 'reach'
+  | 'topics'
+  | 'topic'
+  | 'page'
+  | 'unread'
+  | 'message'
+  | 'locate'
+  | 'since'
+  | 'stateSince'
+  | 'erasures'
 >;
 
 /** Sorts after every character of topic names. */
@@ -51,6 +63,10 @@ class LimitedViews implements ReadableViews {
     return this.#access.allows(query.topic)
       ? this.#views.page(query)
       : { items: [], hasNext: false, hasPrevious: false };
+  }
+
+  unread(topic: string, read: ReadProgress | Vector): MessageCount {
+    return this.#access.allows(topic) ? this.#views.unread(topic, read) : { count: 0, exact: true };
   }
 
   message(id: string): StoredEntry | undefined {

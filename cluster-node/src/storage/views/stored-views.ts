@@ -1,5 +1,6 @@
 import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
 import type { TopicPosition } from '@grapevine/shared/contracts/cursor.ts';
+import type { MessageCount } from '@grapevine/shared/contracts/message-count.ts';
 import type { ErasedMessage, Topic } from '@grapevine/shared/contracts/node-api.ts';
 import { everyTopic, type TopicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import { toHex } from '@grapevine/shared/log/bytes.ts';
@@ -24,7 +25,7 @@ import {
   walkBackward,
   walkForward,
 } from './postings.ts';
-import type { Clocks } from './read-progress.ts';
+import { type Clocks, ReadProgress } from './read-progress.ts';
 import { erasedBy, type RequestedErasures } from './requested-erasures.ts';
 import type { SegmentCache } from './segment-cache.ts';
 import { keyOfTopic } from './state-records.ts';
@@ -32,6 +33,7 @@ import type { StoredEntry } from './stored-entry.ts';
 import type { StoredHeads } from './stored-heads.ts';
 import { decodeTopicRecord, emptyTopic, topicOf } from './topic-record.ts';
 import { isNewestOfKey, placesBefore, type Walk, walkKey, walkState } from './topic-state.ts';
+import { countUnread, unreadAfter, unreadSince } from './unread-count.ts';
 import { unreadFrom } from './unread-from.ts';
 import type { Page, PageQuery, Views } from './views.ts';
 
@@ -120,6 +122,15 @@ export class StoredViews implements Views {
     return forward
       ? { items, hasNext: more, hasPrevious: behind, ...stopped }
       : { items: items.reverse(), hasNext: behind, hasPrevious: more, ...stopped };
+  }
+
+  unread(topic: string, read: ReadProgress | Vector): MessageCount {
+    if (isInternalTopic(topic)) return { count: 0, exact: true };
+    const unread =
+      read instanceof ReadProgress
+        ? unreadAfter(this.#reader, this.#heads, read)
+        : unreadSince(this.#reader, this.#heads, this.expand(read));
+    return countUnread(this.#reader, topic, unread);
   }
 
   message(id: string): StoredEntry | undefined {

@@ -1,5 +1,6 @@
 import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
 import type { TopicPosition } from '@grapevine/shared/contracts/cursor.ts';
+import type { MessageCount } from '@grapevine/shared/contracts/message-count.ts';
 import type { ErasedMessage, Topic } from '@grapevine/shared/contracts/node-api.ts';
 import type { TopicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
@@ -52,6 +53,8 @@ export interface Views {
    * with `stop`, if the unread messages are scattered among very many read ones.
    */
   page(query: PageQuery): Page;
+  /** How many messages of a topic a reader has not read. `read` is what it has: the progress of a cursor, or the vector of a token. */
+  unread(topic: string, read: ReadProgress | Vector): MessageCount;
   message(id: string): StoredEntry | undefined;
   /** Finds a message by its id, even if its body has been erased. */
   locate(id: string): { readonly origin: string; readonly seq: number } | undefined;

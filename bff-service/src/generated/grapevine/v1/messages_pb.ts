@@ -14,7 +14,7 @@ import type { Message as Message$1 } from "@bufbuild/protobuf";
  * Describes the file grapevine/v1/messages.proto.
  */
 export const file_grapevine_v1_messages: GenFile = /*@__PURE__*/
-  fileDesc("ChtncmFwZXZpbmUvdjEvbWVzc2FnZXMucHJvdG8SDGdyYXBldmluZS52MSKXAgoHTWVzc2FnZRIKCgJpZBgBIAEoCRINCgV0b3BpYxgCIAEoCRIMCgRib2R5GAMgASgJEhQKDGNvbnRlbnRfdHlwZRgEIAEoCRILCgNrZXkYBSABKAkSMwoHaGVhZGVycxgGIAMoCzIiLmdyYXBldmluZS52MS5NZXNzYWdlLkhlYWRlcnNFbnRyeRIOCgZhdXRob3IYByABKAkSLgoKY3JlYXRlZF9hdBgIIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDgoGb3JpZ2luGAkgASgJEgsKA3NlcRgKIAEoBBouCgxIZWFkZXJzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASLDAQoFRHJhZnQSDQoFdG9waWMYASABKAkSDAoEYm9keRgCIAEoCRIUCgxjb250ZW50X3R5cGUYAyABKAkSCwoDa2V5GAQgASgJEjEKB2hlYWRlcnMYBSADKAsyIC5ncmFwZXZpbmUudjEuRHJhZnQuSGVhZGVyc0VudHJ5EhcKD2lkZW1wb3RlbmN5X2tleRgGIAEoCRouCgxIZWFkZXJzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASKKAQoJUHVibGlzaGVkEgoKAmlkGAEgASgJEg4KBm9yaWdpbhgCIAEoCRILCgNzZXEYAyABKAQSDwoHaGVsZF9ieRgEIAEoDRIRCglkdXBsaWNhdGUYBSABKAgSFQoNaWRfbWF5X2NoYW5nZRgGIAEoCBIZChFjb25zaXN0ZW5jeV90b2tlbhgHIAEoCSJuCg5QdWJsaXNoUmVxdWVzdBIkCgdtZXNzYWdlGAEgASgLMhMuZ3JhcGV2aW5lLnYxLkRyYWZ0EgwKBGFja3MYAiABKA0SEgoKdGltZW91dF9tcxgDIAEoDRIUCgxyZXF1aXJlX2Fja3MYBCABKAgiPQoPUHVibGlzaFJlc3BvbnNlEioKCXB1Ymxpc2hlZBgBIAEoCzIXLmdyYXBldmluZS52MS5QdWJsaXNoZWQidAoUUHVibGlzaFN0cmVhbVJlcXVlc3QSJAoHbWVzc2FnZRgBIAEoCzITLmdyYXBldmluZS52MS5EcmFmdBIMCgRhY2tzGAIgASgNEhIKCnRpbWVvdXRfbXMYAyABKA0SFAoMcmVxdWlyZV9hY2tzGAQgASgIInsKFVB1Ymxpc2hTdHJlYW1SZXNwb25zZRIsCglwdWJsaXNoZWQYASABKAsyFy5ncmFwZXZpbmUudjEuUHVibGlzaGVkSAASKgoFZXJyb3IYAiABKAsyGS5ncmFwZXZpbmUudjEuRXJyb3JEZXRhaWxIAEIICgZyZXN1bHQiOwoSTWVzc2FnZXNHZXRSZXF1ZXN0EgoKAmlkGAEgASgJEhkKEWNvbnNpc3RlbmN5X3Rva2VuGAIgASgJIj0KE01lc3NhZ2VzR2V0UmVzcG9uc2USJgoHbWVzc2FnZRgBIAEoCzIVLmdyYXBldmluZS52MS5NZXNzYWdlIpIBChNNZXNzYWdlc0xpc3RSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEg0KBWxpbWl0GAIgASgNEg0KBWFmdGVyGAMgASgJEg4KBmJlZm9yZRgEIAEoCRIZChFjb25zaXN0ZW5jeV90b2tlbhgFIAEoCRIWCg5uZXdlc3RfcGVyX2tleRgGIAEoCBILCgNrZXkYByABKAkiygEKFE1lc3NhZ2VzTGlzdFJlc3BvbnNlEicKCG1lc3NhZ2VzGAEgAygLMhUuZ3JhcGV2aW5lLnYxLk1lc3NhZ2USDAoEbmV4dBgCIAEoCRIOCgZyZXN1bWUYAyABKAkSGQoRY29uc2lzdGVuY3lfdG9rZW4YBCABKAkSFAoMc3RhcnRfY3Vyc29yGAUgASgJEhIKCmVuZF9jdXJzb3IYBiABKAkSFAoMaGFzX3ByZXZpb3VzGAcgASgIEhAKCGhhc19uZXh0GAggASgIIqYBCgZGaWx0ZXISEAoDa2V5GAEgASgJSACIAQESEwoGYXV0aG9yGAIgASgJSAGIAQESMgoHaGVhZGVycxgDIAMoCzIhLmdyYXBldmluZS52MS5GaWx0ZXIuSGVhZGVyc0VudHJ5Gi4KDEhlYWRlcnNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBQgYKBF9rZXlCCQoHX2F1dGhvciJ+ChBTdWJzY3JpYmVSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEg0KBXNpbmNlGAIgASgJEhYKDm5ld2VzdF9wZXJfa2V5GAMgASgIEg4KBnRvcGljcxgEIAMoCRIkCgZmaWx0ZXIYBSABKAsyFC5ncmFwZXZpbmUudjEuRmlsdGVyIlYKEVN1YnNjcmliZVJlc3BvbnNlEiYKB21lc3NhZ2UYASABKAsyFS5ncmFwZXZpbmUudjEuTWVzc2FnZRIZChFjb25zaXN0ZW5jeV90b2tlbhgCIAEoCTKlAwoITWVzc2FnZXMSRgoHUHVibGlzaBIcLmdyYXBldmluZS52MS5QdWJsaXNoUmVxdWVzdBodLmdyYXBldmluZS52MS5QdWJsaXNoUmVzcG9uc2USXAoNUHVibGlzaFN0cmVhbRIiLmdyYXBldmluZS52MS5QdWJsaXNoU3RyZWFtUmVxdWVzdBojLmdyYXBldmluZS52MS5QdWJsaXNoU3RyZWFtUmVzcG9uc2UoATABEk8KA0dldBIgLmdyYXBldmluZS52MS5NZXNzYWdlc0dldFJlcXVlc3QaIS5ncmFwZXZpbmUudjEuTWVzc2FnZXNHZXRSZXNwb25zZSIDkAIBElIKBExpc3QSIS5ncmFwZXZpbmUudjEuTWVzc2FnZXNMaXN0UmVxdWVzdBoiLmdyYXBldmluZS52MS5NZXNzYWdlc0xpc3RSZXNwb25zZSIDkAIBEk4KCVN1YnNjcmliZRIeLmdyYXBldmluZS52MS5TdWJzY3JpYmVSZXF1ZXN0Gh8uZ3JhcGV2aW5lLnYxLlN1YnNjcmliZVJlc3BvbnNlMAFiBnByb3RvMw", [file_google_protobuf_timestamp, file_grapevine_v1_error]);
+  fileDesc("ChtncmFwZXZpbmUvdjEvbWVzc2FnZXMucHJvdG8SDGdyYXBldmluZS52MSKXAgoHTWVzc2FnZRIKCgJpZBgBIAEoCRINCgV0b3BpYxgCIAEoCRIMCgRib2R5GAMgASgJEhQKDGNvbnRlbnRfdHlwZRgEIAEoCRILCgNrZXkYBSABKAkSMwoHaGVhZGVycxgGIAMoCzIiLmdyYXBldmluZS52MS5NZXNzYWdlLkhlYWRlcnNFbnRyeRIOCgZhdXRob3IYByABKAkSLgoKY3JlYXRlZF9hdBgIIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASDgoGb3JpZ2luGAkgASgJEgsKA3NlcRgKIAEoBBouCgxIZWFkZXJzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASLDAQoFRHJhZnQSDQoFdG9waWMYASABKAkSDAoEYm9keRgCIAEoCRIUCgxjb250ZW50X3R5cGUYAyABKAkSCwoDa2V5GAQgASgJEjEKB2hlYWRlcnMYBSADKAsyIC5ncmFwZXZpbmUudjEuRHJhZnQuSGVhZGVyc0VudHJ5EhcKD2lkZW1wb3RlbmN5X2tleRgGIAEoCRouCgxIZWFkZXJzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASKKAQoJUHVibGlzaGVkEgoKAmlkGAEgASgJEg4KBm9yaWdpbhgCIAEoCRILCgNzZXEYAyABKAQSDwoHaGVsZF9ieRgEIAEoDRIRCglkdXBsaWNhdGUYBSABKAgSFQoNaWRfbWF5X2NoYW5nZRgGIAEoCBIZChFjb25zaXN0ZW5jeV90b2tlbhgHIAEoCSJuCg5QdWJsaXNoUmVxdWVzdBIkCgdtZXNzYWdlGAEgASgLMhMuZ3JhcGV2aW5lLnYxLkRyYWZ0EgwKBGFja3MYAiABKA0SEgoKdGltZW91dF9tcxgDIAEoDRIUCgxyZXF1aXJlX2Fja3MYBCABKAgiPQoPUHVibGlzaFJlc3BvbnNlEioKCXB1Ymxpc2hlZBgBIAEoCzIXLmdyYXBldmluZS52MS5QdWJsaXNoZWQidAoUUHVibGlzaFN0cmVhbVJlcXVlc3QSJAoHbWVzc2FnZRgBIAEoCzITLmdyYXBldmluZS52MS5EcmFmdBIMCgRhY2tzGAIgASgNEhIKCnRpbWVvdXRfbXMYAyABKA0SFAoMcmVxdWlyZV9hY2tzGAQgASgIInsKFVB1Ymxpc2hTdHJlYW1SZXNwb25zZRIsCglwdWJsaXNoZWQYASABKAsyFy5ncmFwZXZpbmUudjEuUHVibGlzaGVkSAASKgoFZXJyb3IYAiABKAsyGS5ncmFwZXZpbmUudjEuRXJyb3JEZXRhaWxIAEIICgZyZXN1bHQiOwoSTWVzc2FnZXNHZXRSZXF1ZXN0EgoKAmlkGAEgASgJEhkKEWNvbnNpc3RlbmN5X3Rva2VuGAIgASgJIj0KE01lc3NhZ2VzR2V0UmVzcG9uc2USJgoHbWVzc2FnZRgBIAEoCzIVLmdyYXBldmluZS52MS5NZXNzYWdlIpIBChNNZXNzYWdlc0xpc3RSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEg0KBWxpbWl0GAIgASgNEg0KBWFmdGVyGAMgASgJEg4KBmJlZm9yZRgEIAEoCRIZChFjb25zaXN0ZW5jeV90b2tlbhgFIAEoCRIWCg5uZXdlc3RfcGVyX2tleRgGIAEoCBILCgNrZXkYByABKAkiygEKFE1lc3NhZ2VzTGlzdFJlc3BvbnNlEicKCG1lc3NhZ2VzGAEgAygLMhUuZ3JhcGV2aW5lLnYxLk1lc3NhZ2USDAoEbmV4dBgCIAEoCRIOCgZyZXN1bWUYAyABKAkSGQoRY29uc2lzdGVuY3lfdG9rZW4YBCABKAkSFAoMc3RhcnRfY3Vyc29yGAUgASgJEhIKCmVuZF9jdXJzb3IYBiABKAkSFAoMaGFzX3ByZXZpb3VzGAcgASgIEhAKCGhhc19uZXh0GAggASgIIl4KFE1lc3NhZ2VzQ291bnRSZXF1ZXN0Eg0KBXRvcGljGAEgASgJEg0KBWFmdGVyGAIgASgJEg0KBXNpbmNlGAMgASgJEhkKEWNvbnNpc3RlbmN5X3Rva2VuGAQgASgJIjUKFU1lc3NhZ2VzQ291bnRSZXNwb25zZRINCgVjb3VudBgBIAEoDRINCgVleGFjdBgCIAEoCCKmAQoGRmlsdGVyEhAKA2tleRgBIAEoCUgAiAEBEhMKBmF1dGhvchgCIAEoCUgBiAEBEjIKB2hlYWRlcnMYAyADKAsyIS5ncmFwZXZpbmUudjEuRmlsdGVyLkhlYWRlcnNFbnRyeRouCgxIZWFkZXJzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4AUIGCgRfa2V5QgkKB19hdXRob3IifgoQU3Vic2NyaWJlUmVxdWVzdBINCgV0b3BpYxgBIAEoCRINCgVzaW5jZRgCIAEoCRIWCg5uZXdlc3RfcGVyX2tleRgDIAEoCBIOCgZ0b3BpY3MYBCADKAkSJAoGZmlsdGVyGAUgASgLMhQuZ3JhcGV2aW5lLnYxLkZpbHRlciJWChFTdWJzY3JpYmVSZXNwb25zZRImCgdtZXNzYWdlGAEgASgLMhUuZ3JhcGV2aW5lLnYxLk1lc3NhZ2USGQoRY29uc2lzdGVuY3lfdG9rZW4YAiABKAky/AMKCE1lc3NhZ2VzEkYKB1B1Ymxpc2gSHC5ncmFwZXZpbmUudjEuUHVibGlzaFJlcXVlc3QaHS5ncmFwZXZpbmUudjEuUHVibGlzaFJlc3BvbnNlElwKDVB1Ymxpc2hTdHJlYW0SIi5ncmFwZXZpbmUudjEuUHVibGlzaFN0cmVhbVJlcXVlc3QaIy5ncmFwZXZpbmUudjEuUHVibGlzaFN0cmVhbVJlc3BvbnNlKAEwARJPCgNHZXQSIC5ncmFwZXZpbmUudjEuTWVzc2FnZXNHZXRSZXF1ZXN0GiEuZ3JhcGV2aW5lLnYxLk1lc3NhZ2VzR2V0UmVzcG9uc2UiA5ACARJSCgRMaXN0EiEuZ3JhcGV2aW5lLnYxLk1lc3NhZ2VzTGlzdFJlcXVlc3QaIi5ncmFwZXZpbmUudjEuTWVzc2FnZXNMaXN0UmVzcG9uc2UiA5ACARJVCgVDb3VudBIiLmdyYXBldmluZS52MS5NZXNzYWdlc0NvdW50UmVxdWVzdBojLmdyYXBldmluZS52MS5NZXNzYWdlc0NvdW50UmVzcG9uc2UiA5ACARJOCglTdWJzY3JpYmUSHi5ncmFwZXZpbmUudjEuU3Vic2NyaWJlUmVxdWVzdBofLmdyYXBldmluZS52MS5TdWJzY3JpYmVSZXNwb25zZTABYgZwcm90bzM", [file_google_protobuf_timestamp, file_grapevine_v1_error]);
 
 /**
  * A stored message.
@@ -489,6 +489,70 @@ export const MessagesListResponseSchema: GenMessage<MessagesListResponse> = /*@_
   messageDesc(file_grapevine_v1_messages, 10);
 
 /**
+ * @generated from message grapevine.v1.MessagesCountRequest
+ */
+export type MessagesCountRequest = Message$1<"grapevine.v1.MessagesCountRequest"> & {
+  /**
+   * @generated from field: string topic = 1;
+   */
+  topic: string;
+
+  /**
+   * `end_cursor` of a page. Without `after` and `since`, counting starts at the oldest message.
+   *
+   * @generated from field: string after = 2;
+   */
+  after: string;
+
+  /**
+   * Instead of `after`: the `consistency_token` of a subscription or a page.
+   *
+   * @generated from field: string since = 3;
+   */
+  since: string;
+
+  /**
+   * The response includes everything that this token covers.
+   *
+   * @generated from field: string consistency_token = 4;
+   */
+  consistencyToken: string;
+};
+
+/**
+ * Describes the message grapevine.v1.MessagesCountRequest.
+ * Use `create(MessagesCountRequestSchema)` to create a new message.
+ */
+export const MessagesCountRequestSchema: GenMessage<MessagesCountRequest> = /*@__PURE__*/
+  messageDesc(file_grapevine_v1_messages, 11);
+
+/**
+ * @generated from message grapevine.v1.MessagesCountResponse
+ */
+export type MessagesCountResponse = Message$1<"grapevine.v1.MessagesCountResponse"> & {
+  /**
+   * At most 1,000.
+   *
+   * @generated from field: uint32 count = 1;
+   */
+  count: number;
+
+  /**
+   * False if the node stopped counting, so that there can be more.
+   *
+   * @generated from field: bool exact = 2;
+   */
+  exact: boolean;
+};
+
+/**
+ * Describes the message grapevine.v1.MessagesCountResponse.
+ * Use `create(MessagesCountResponseSchema)` to create a new message.
+ */
+export const MessagesCountResponseSchema: GenMessage<MessagesCountResponse> = /*@__PURE__*/
+  messageDesc(file_grapevine_v1_messages, 12);
+
+/**
  * Only messages that have all of these values. At most 1,024 bytes as JSON.
  *
  * @generated from message grapevine.v1.Filter
@@ -517,7 +581,7 @@ export type Filter = Message$1<"grapevine.v1.Filter"> & {
  * Use `create(FilterSchema)` to create a new message.
  */
 export const FilterSchema: GenMessage<Filter> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_messages, 11);
+  messageDesc(file_grapevine_v1_messages, 13);
 
 /**
  * @generated from message grapevine.v1.SubscribeRequest
@@ -565,7 +629,7 @@ export type SubscribeRequest = Message$1<"grapevine.v1.SubscribeRequest"> & {
  * Use `create(SubscribeRequestSchema)` to create a new message.
  */
 export const SubscribeRequestSchema: GenMessage<SubscribeRequest> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_messages, 12);
+  messageDesc(file_grapevine_v1_messages, 14);
 
 /**
  * @generated from message grapevine.v1.SubscribeResponse
@@ -591,7 +655,7 @@ export type SubscribeResponse = Message$1<"grapevine.v1.SubscribeResponse"> & {
  * Use `create(SubscribeResponseSchema)` to create a new message.
  */
 export const SubscribeResponseSchema: GenMessage<SubscribeResponse> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_messages, 13);
+  messageDesc(file_grapevine_v1_messages, 15);
 
 /**
  * Publishes and reads messages. Every call works at any instance: a later call with a consistency token includes everything that the token
@@ -645,6 +709,16 @@ export const Messages: GenService<{
     methodKind: "unary";
     input: typeof MessagesListRequestSchema;
     output: typeof MessagesListResponseSchema;
+  },
+  /**
+   * Returns how many messages of a topic follow a position, including those that arrived late. Requires the scope `messages:read` for the topic.
+   *
+   * @generated from rpc grapevine.v1.Messages.Count
+   */
+  count: {
+    methodKind: "unary";
+    input: typeof MessagesCountRequestSchema;
+    output: typeof MessagesCountResponseSchema;
   },
   /**
    * Returns messages as they arrive, until the client cancels. After a lost connection, continue with the last token, at any instance: no message is
