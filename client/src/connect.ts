@@ -24,6 +24,7 @@ import { readMessage } from './reading/by-id.ts';
 import { type CountOptions, type MessageCount, readCount } from './reading/counts.ts';
 import { OwnReads } from './reading/own-reads.ts';
 import { type Page, type PageFilter, type PageOptions, readPage } from './reading/pages.ts';
+import type { Topics } from './reading/selection.ts';
 import {
   type Erasure,
   type LiveMessage,
@@ -38,8 +39,10 @@ import { type SocketSource, Streams } from './transport/streams.ts';
 
 // biome-ignore lint/performance/noBarrelFile: this file is the package's entry, and users need the class to tell errors apart.
 export { type ErrorCode, GrapevineError } from './client-error.ts';
+export type { MessageFilter } from './message-filter.ts';
 export type { OutboxStorage } from './publishing/outbox-storage.ts';
 export { JobRejected, RetryLater } from './queues/job.ts';
+export type { Topics } from './reading/selection.ts';
 export type { TokenSource } from './transport/credentials.ts';
 export type {
   CountOptions,
@@ -150,18 +153,18 @@ export class Grapevine {
 
   /**
    * Messages of a topic that are published after `ready`, or by this client after this call, each exactly once. Reconnects by itself and continues
-   * at any node. Ends with the loop, or with `signal`.
+   * at any node. Ends with the loop, or with `signal`. Also takes a pattern or a list: `subscribe('rooms/*', { filter: { author: 'ada' } })`.
    */
-  subscribe<Body = unknown>(topic: string, options: SubscribeOptions = {}): Subscription<LiveMessage<Body>> {
-    return this.#subscriptions.messages<Body>(topic, options);
+  subscribe<Body = unknown>(topics: Topics, options: SubscribeOptions = {}): Subscription<LiveMessage<Body>> {
+    return this.#subscriptions.messages<Body>(topics, options);
   }
 
   /**
-   * Messages of a topic that are erased after `ready`, so that you can remove your copies:
+   * Messages of topics that are erased after `ready`, so that you can remove your copies:
    * `for await (const { id } of grapevine.erasures('orders/eu')) hide(id);`
    */
-  erasures(topic: string, options: SubscribeOptions = {}): Subscription<Erasure> {
-    return this.#subscriptions.erasures(topic, options);
+  erasures(topics: Topics, options: Omit<SubscribeOptions, 'filter'> = {}): Subscription<Erasure> {
+    return this.#subscriptions.erasures(topics, options);
   }
 
   /** A page of a topic. It includes everything that this client published before. With `filter: { key }`, it is the history of that key. */

@@ -20,6 +20,12 @@ const messageAdded = (
 ): string => `subscription ($topic: String!, $since: String, $newestPerKey: Boolean) {
   event: messageAdded(topic: $topic, since: $since, newestPerKey: $newestPerKey) { message { ${fields} } consistencyToken } }`;
 
+const selectedMessageAdded = (
+  fields: string,
+): string => `subscription ($topics: [String!], $filter: SelectionFilterInput, $since: String, $newestPerKey: Boolean) {
+  event: messageAdded(topics: $topics, filter: $filter, since: $since, newestPerKey: $newestPerKey) {
+    message { ${fields} } consistencyToken } }`;
+
 export const documents = {
   /** Shows whether the server can be reached and accepts the token. */
   ping: '{ __typename }',
@@ -49,9 +55,13 @@ export const documents = {
 
   messageAdded: messageAdded(messageFields),
   placedMessageAdded: messageAdded(placedFields),
+  selectedMessageAdded: selectedMessageAdded(messageFields),
+  placedSelectedMessageAdded: selectedMessageAdded(placedFields),
 
   messageErased: `subscription ($topic: String!, $since: String) {
   event: messageErased(topic: $topic, since: $since) { id consistencyToken } }`,
+  selectedMessageErased: `subscription ($topics: [String!], $since: String) {
+  event: messageErased(topics: $topics, since: $since) { id consistencyToken } }`,
 
   signal: 'mutation ($topic: String!, $body: JSON) { signal(topic: $topic, body: $body) }',
   signals: 'subscription ($topic: String!) { event: signals(topic: $topic) { topic author body } }',

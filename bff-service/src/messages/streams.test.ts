@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { connect } from 'node:http2';
 import { text } from 'node:stream/consumers';
 import { after, before, test } from 'node:test';
+import { covers, decodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { type ServiceUnderTest, startServiceUnderTest } from '../service.fixture.ts';
@@ -160,6 +161,29 @@ for (const protocol of ['connect', 'gRPC-Web', 'gRPC'] as const) {
     await resumed.return();
   });
 }
+
+test('a subscription takes patterns, a list and a filter, within the permissions, and its heartbeats cover what it skips', async () => {
+  const messages = service.messages('gRPC', { scopes: ['messages:read:rooms/open/*', 'messages:read:hall'] });
+  const filter = { headers: { kind: 'text' } };
+  const publish = (topic, kind) => service.messages().publish({ message: { topic, body: topic, headers: { kind } } });
+  const stream = messages.subscribe({ topic: 'rooms/*', topics: ['hall'], filter })[Symbol.asyncIterator]();
+  await stream.next();
+  await publish('rooms/closed/1', 'text');
+  await publish('rooms/open/1', 'image');
+  for (const topic of ['rooms/open/2', 'hall']) {
+    await publish(topic, 'text');
+    assert.equal((await nextMessage(stream)).message.body, topic);
+  }
+  const skipped = decodeToken((await publish('hall', 'image')).published.consistencyToken);
+  for (let isCovered = false; !isCovered; ) {
+    const { value } = await stream.next();
+    assert.equal(value.message, undefined);
+    isCovered = covers(decodeToken(value.consistencyToken), skipped);
+  }
+  await stream.return();
+  const refused = messages.subscribe({ topics: ['hall'], filter: { key: '' } })[Symbol.asyncIterator]();
+  await assert.rejects(refused.next(), /\[invalid_argument\] filter: key/);
+});
 
 async function nextMessage(stream) {
   for (;;) {

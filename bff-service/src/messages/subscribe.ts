@@ -1,9 +1,10 @@
 import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
 import { withReadTimeout } from '@grapevine/shared/cluster-client/read-timeout.ts';
 import type { Message } from '@grapevine/shared/contracts/message.ts';
-import { requireTopicName } from '@grapevine/shared/contracts/topic-name.ts';
+import { parseSelection } from '@grapevine/shared/contracts/selection.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { SubscribeRequest, SubscribeResponse } from '../generated/grapevine/v1/messages_pb.ts';
+import { givenFilter } from './filter.ts';
 import { readToken } from './list.ts';
 import { messageView } from './message-fields.ts';
 import type { StreamPorts } from './stream-ports.ts';
@@ -38,9 +39,10 @@ async function* withHeartbeats(
   caller: Caller,
   request: SubscribeRequest,
 ): AsyncGenerator<readonly SubscribeEvent[], void, undefined> {
-  const topics = [request.topic === '' ? '*' : requireTopicName(request.topic)];
+  const topics = request.topic === '' ? request.topics : [request.topic, ...request.topics];
+  const selection = parseSelection(topics.length === 0 ? ['*'] : topics, givenFilter(request.filter));
   const since = readToken(request.since) ?? (await cluster.currentToken());
-  const events = cluster.stream(caller, { topics, since, newestPerKey: request.newestPerKey });
+  const events = cluster.stream(caller, { ...selection, since, newestPerKey: request.newestPerKey });
   let wake = (_token: string): void => {};
   const onTime = (): void => wake(events.token ?? since);
   const heartbeats = setInterval(onTime, heartbeatMs);

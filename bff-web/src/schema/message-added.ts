@@ -1,8 +1,8 @@
 import type { MessageEvent } from '@grapevine/shared/cluster-client/feeds/subscription.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
-import { requireTopicName } from '@grapevine/shared/contracts/topic-name.ts';
 import { builder, type FieldRules } from './builder.ts';
 import { MessageType } from './message.ts';
+import { readSelection, SelectionFilterInput, topicArguments } from './selection.ts';
 import { startToken } from './start-token.ts';
 
 const MessageEventType = builder.objectRef<MessageEvent>('MessageEvent').implement({
@@ -19,9 +19,13 @@ const rules: FieldRules = { scope: operations.stream.scope };
 builder.subscriptionField('messageAdded', (t) =>
   t.field({
     type: MessageEventType,
-    description: 'Messages of a topic as they arrive at a replica. Without `since`, only new ones.',
+    description: 'Messages of topics as they arrive at a replica. Without `since`, only new ones.',
     args: {
-      topic: t.arg.string({ required: true }),
+      ...topicArguments(),
+      filter: t.arg({
+        type: SelectionFilterInput,
+        description: 'The token of an event also covers the skipped messages before it.',
+      }),
       since: t.arg.string(),
       newestPerKey: t.arg.boolean({
         description:
@@ -29,9 +33,9 @@ builder.subscriptionField('messageAdded', (t) =>
       }),
     },
     extensions: { ...rules },
-    subscribe: async (_root, { topic, since, newestPerKey }, { cluster, caller }) =>
+    subscribe: async (_root, { filter, since, newestPerKey, ...topics }, { cluster, caller }) =>
       cluster.stream(caller, {
-        topics: [requireTopicName(topic)],
+        ...readSelection(topics, filter),
         since: await startToken(cluster, since),
         newestPerKey: newestPerKey ?? false,
       }),

@@ -1,7 +1,7 @@
 import type { ErasureEvent } from '@grapevine/shared/cluster-client/feeds/subscription.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
-import { requireTopicName } from '@grapevine/shared/contracts/topic-name.ts';
 import { builder, type FieldRules } from './builder.ts';
+import { readSelection, topicArguments } from './selection.ts';
 import { startToken } from './start-token.ts';
 
 const ErasureEventType = builder.objectRef<ErasureEvent>('ErasureEvent').implement({
@@ -19,12 +19,12 @@ const rules: FieldRules = { scope: operations.stream.scope };
 builder.subscriptionField('messageErased', (t) =>
   t.field({
     type: ErasureEventType,
-    description: 'Requested erasures of messages of a topic. Without `since`, only new ones.',
-    args: { topic: t.arg.string({ required: true }), since: t.arg.string() },
+    description: 'Requested erasures of messages of topics. Without `since`, only new ones.',
+    args: { ...topicArguments(), since: t.arg.string() },
     extensions: { ...rules },
-    subscribe: async (_root, { topic, since }, { cluster, caller }) =>
+    subscribe: async (_root, { since, ...topics }, { cluster, caller }) =>
       cluster.erasures(caller, {
-        topics: [requireTopicName(topic)],
+        ...readSelection(topics),
         since: await startToken(cluster, since),
       }),
     resolve: (event) => event,

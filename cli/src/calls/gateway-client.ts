@@ -1,6 +1,8 @@
+import type { SelectionQueries } from '@grapevine/client/reading/selection.ts';
 import { Subscriptions } from '@grapevine/client/reading/subscriptions.ts';
 import { Api, type Call } from '@grapevine/client/transport/api.ts';
 import { Streams } from '@grapevine/client/transport/streams.ts';
+import type { Selection } from '@grapevine/shared/contracts/selection.ts';
 import { parseInput } from '@grapevine/shared/http/parse.ts';
 import { z } from 'zod';
 import type { Context } from '../context.ts';
@@ -13,8 +15,7 @@ import { findTarget, type Target, type TargetOptions } from './target.ts';
  */
 const once = { retryForMs: 0, timeoutMs: 45_000 };
 
-export interface FollowOptions {
-  readonly topic: string;
+export interface FollowOptions extends Selection {
   readonly since: string;
   readonly signal: AbortSignal;
   /** Is called at the beginning of each outage. */
@@ -63,13 +64,13 @@ export class GatewayClient {
   /** Yields the events of a feed (see `Feed` of the library) until `signal` aborts, each once, also after an outage. */
   async *follow<Event extends { readonly consistencyToken: string }>(
     schema: z.ZodType<Event>,
-    query: string,
-    { topic, onLost, ...options }: FollowOptions,
+    queries: SelectionQueries,
+    { topics, onLost, ...options }: FollowOptions,
   ): AsyncGenerator<Event, void> {
     const api = this.#api((error) => error && onLost(errorForUser(error, this.#target.url)));
     const itemOf = (event: Event): Event => parseInput(schema, event, 'the response of the web API', 'UPSTREAM_FAILED');
     try {
-      yield* new Subscriptions(api, new Streams(api)).follow({ query, itemOf }, topic, options);
+      yield* new Subscriptions(api, new Streams(api)).follow({ queries, itemOf }, topics, options);
     } catch (error) {
       this.#fail(error);
     }

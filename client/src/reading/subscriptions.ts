@@ -1,16 +1,20 @@
 import { GrapevineError } from '../client-error.ts';
 import { documents } from '../documents.ts';
 import { type Message, type MessageData, messageFrom } from '../message.ts';
+import type { MessageFilter } from '../message-filter.ts';
 import { oneByOne } from '../publishing/one-by-one.ts';
 import type { Api } from '../transport/api.ts';
 import { pause, pauseMs } from '../transport/retry.ts';
 import type { Streams } from '../transport/streams.ts';
+import { anyTopicOf, type SelectionQueries, selectionRequest, type Topics } from './selection.ts';
 
 export interface SubscribeOptions {
   /** Start after this place, for example the `consistencyToken` of a page. The present when absent. */
   readonly since?: string | undefined;
   /** Ends the subscription and its loop, without an error. */
   readonly signal?: AbortSignal | undefined;
+  /** Skips messages that lack any of its values. */
+  readonly filter?: MessageFilter | undefined;
   /** Only messages that are the newest of their key, to follow the state of the topic. */
   readonly newestPerKey?: boolean | undefined;
 }
@@ -42,23 +46,24 @@ interface Resumable {
 
 /** A kind of subscription, and how its events become the items of the loop. */
 export interface Feed<Event extends Resumable, Item> {
-  /** A GraphQL subscription with the variables `topic` and `since`, whose only field has the alias `event`. */
-  readonly query: string;
+  /** GraphQL subscriptions with the variable `since`, whose only field has the alias `event`. */
+  readonly queries: SelectionQueries;
   readonly itemOf: (event: Event) => Item;
 }
 
 const messageFeed: Feed<Resumable & { readonly message: MessageData }, LiveMessage> = {
-  query: documents.messageAdded,
+  queries: { ofTopic: documents.messageAdded, ofSelection: documents.selectedMessageAdded },
   itemOf: ({ message, consistencyToken }) => ({ ...messageFrom(message), consistencyToken }),
 };
 
 const erasureFeed: Feed<Erasure, Erasure> = {
-  query: documents.messageErased,
+  queries: { ofTopic: documents.messageErased, ofSelection: documents.selectedMessageErased },
   itemOf: (event) => event,
 };
 
 interface FeedVariables {
-  readonly topic: string;
+  readonly topics: readonly string[];
+  readonly filter: MessageFilter | undefined;
   readonly since: string;
   readonly newestPerKey: boolean | undefined;
 }
@@ -107,23 +112,24 @@ export class Subscriptions {
     this.#streams = streams;
   }
 
-  messages<Body>(topic: string, options: SubscribeOptions): Subscription<LiveMessage<Body>> {
-    return this.follow(messageFeed, topic, options) as Subscription<LiveMessage<Body>>;
+  messages<Body>(topics: Topics, options: SubscribeOptions): Subscription<LiveMessage<Body>> {
+    return this.follow(messageFeed, topics, options) as Subscription<LiveMessage<Body>>;
   }
 
-  erasures(topic: string, options: SubscribeOptions): Subscription<Erasure> {
-    return this.follow(erasureFeed, topic, options);
+  erasures(topics: Topics, options: Omit<SubscribeOptions, 'filter'>): Subscription<Erasure> {
+    return this.follow(erasureFeed, topics, options);
   }
 
   /** The items of a feed from its start on, across lost connections. Throws only errors that a retry cannot solve. */
   follow<Event extends Resumable, Item>(
     feed: Feed<Event, Item>,
-    topic: string,
-    { since, signal, newestPerKey }: SubscribeOptions,
+    selected: Topics,
+    { since, signal, filter, newestPerKey }: SubscribeOptions,
   ): Subscription<Item> {
     void this.#streams.requireSocket();
+    const topics = [selected].flat();
     const ended = new AbortController();
-    const start = new StartPosition(since, () => this.#present(topic, ended.signal));
+    const start = new StartPosition(since, () => this.#present(anyTopicOf(topics), ended.signal));
     const end = (): void => ended.abort();
     this.#open.add(ended);
     this.#starting.add(start);
@@ -146,7 +152,7 @@ export class Subscriptions {
     );
     // The loop throws the same error, so applications need not wait for this.
     ready.catch(() => undefined);
-    const items = oneByOne(this.#read(feed, { topic, newestPerKey }, position, ended), ended.signal);
+    const items = oneByOne(this.#read(feed, { topics, filter, newestPerKey }, position, ended), ended.signal);
     // A generator would wait for its next item before it returns.
     const finish = items.return.bind(items);
     items.return = (value) => {
@@ -189,11 +195,12 @@ export class Subscriptions {
   }
 
   async *#resumed<Event extends Resumable, Item>(
-    { query, itemOf }: Feed<Event, Item>,
-    { since, ...variables }: FeedVariables,
+    { queries, itemOf }: Feed<Event, Item>,
+    { since, newestPerKey, topics, filter }: FeedVariables,
     signal: AbortSignal,
   ): AsyncGenerator<readonly Item[], void> {
     const { connection, coverage } = this.#api;
+    const { query, variables } = selectionRequest(queries, topics, filter);
     const onConnected = (): void => {
       if (!signal.aborted) connection.works(signal);
     };
@@ -201,9 +208,14 @@ export class Subscriptions {
     for (let attempt = 0; ; ) {
       try {
         // Servers confirm a subscription before they ask a node, if at all. Without this read, each retry would count as the end of the outage.
-        if (wasRefused) await this.#endOf(variables.topic, undefined, signal);
+        if (wasRefused) await this.#endOf(anyTopicOf(topics), undefined, signal);
         wasRefused = false;
-        const stream = this.#streams.read<{ event: Event }>(query, { ...variables, since }, signal, onConnected);
+        const stream = this.#streams.read<{ event: Event }>(
+          query,
+          { ...variables, newestPerKey, since },
+          signal,
+          onConnected,
+        );
         for await (const results of stream) {
           attempt = 0;
           since = results[results.length - 1]?.event.consistencyToken ?? since;

@@ -41,7 +41,10 @@ test('a filter is refused beside old nodes, and its group waits while the cluste
 
   for (const name of nodes) await cluster.run(name, root);
   const { topics, filter, paused } = await queue.inspect();
-  assert.deepEqual({ topics, filter, paused }, { topics: ['orders'], filter: { key: 'eu', headers: {} }, paused: false });
+  assert.deepEqual(
+    { topics, filter, paused },
+    { topics: ['orders'], filter: { key: 'eu', headers: {} }, paused: false },
+  );
   const jobs: unknown[] = [];
   const done = new AbortController();
   const working = queue.work(({ body }) => jobs.push(body), { signal: done.signal });

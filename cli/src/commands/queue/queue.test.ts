@@ -62,6 +62,12 @@ test('changes only the settings that are given', async () => {
   assert.deepEqual((await queue(['define', 'audit', '--max-in-flight', '5'], group)).requests[0]?.body, {
     maxInFlight: 5,
   });
+  const filtered = await queue(['define', 'eu', '--author', 'shop', '--header', 'region=eu'], {
+    ...group,
+    filter: { key: 'k' },
+  });
+  assert.deepEqual(filtered.requests[0]?.body, { filter: { author: 'shop', headers: { region: 'eu' } } });
+  assert.match(filtered.stdout, / · only \{"key":"k"\} · /);
   const paused = await queue(['pause', 'invoices'], listed, { ...group, paused: true });
   assert.deepEqual(paused.requests[1]?.body, { paused: true });
   assert.match(paused.stdout, /paused/);
