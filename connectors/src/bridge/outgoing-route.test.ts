@@ -15,7 +15,7 @@ test('a route fails while one message cannot be copied although others can, and 
   const worker = Promise.withResolvers();
   let [isFull, isAway] = [true, false];
   const queue = {
-    define: async () => ({}),
+    define: async ({ filter }) => assert.deepEqual(filter, config.filter),
     inspect: async () => (isAway ? Promise.reject(new Error('no queue')) : { paused: false }),
     work: async (copy, { signal }) => {
       worker.resolve(copy);
@@ -33,7 +33,7 @@ test('a route fails while one message cannot be copied although others can, and 
     metrics: new RouteMetrics(new Registry()),
     logger: recordingLog().log,
   };
-  const config = { direction: 'out', topics: ['orders/eu'], start: 'all' };
+  const config = { direction: 'out', topics: ['orders/eu'], filter: { author: 'shop' }, start: 'all' };
   const route = new OutgoingRoute('test', config, {
     ...ports,
     grapevine: new MemoryCluster(),

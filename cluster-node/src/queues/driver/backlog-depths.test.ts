@@ -28,7 +28,7 @@ test('the count of a long backlog is reused for a while, but not once it is shor
   assert.equal(await depthAfterSettling(19_000), 1_000);
 });
 
-test('messages that the filter of a group skips are not counted, however many there are', async () => {
+test('messages that the filter of a group skips are not counted, also in a long backlog', async () => {
   const { log } = await MemoryLogStore.open(nodeTreeHash);
   const origin = new OriginLog('a');
   const depths = new BacklogDepths(log.flushed, new ManualClock(0));

@@ -34,6 +34,9 @@ export interface GroupReportsParts {
   readonly store: KeyValueReader;
 }
 
+/** Messages that the filter of a group can skip in one page, which then ends early. */
+const maxSkipped = 10_000;
+
 /** Describes groups: how much they have to do, and what each message waits for. */
 export class GroupReports {
   readonly #parts: GroupReportsParts;
@@ -69,9 +72,14 @@ export class GroupReports {
     const start = after === undefined ? undefined : placeOf(after);
     const page: { readonly message: WaitingMessage; readonly cursor: string }[] = [];
     let next: string | undefined;
+    let skipped = 0;
     for await (const place of unsettledMessages(store, this.#stateOf(group), start)) {
       // Only the owner knows why messages wait.
       if (driver.queues.inFlight(group) === undefined) throw moved(group);
+      if (place.isSkipped === true && ++skipped === maxSkipped) {
+        next = cursorOf(place);
+        break;
+      }
       const message = place.isSkipped === true ? undefined : this.#describe(group, place);
       if (message === undefined) continue;
       // One more than the page shows that there is another one.
@@ -79,7 +87,7 @@ export class GroupReports {
         next = page.at(-1)?.cursor;
         break;
       }
-      page.push({ message, cursor: encodeCursor({ ...place, hlc: hlcToHex(place.hlc) }) });
+      page.push({ message, cursor: cursorOf(place) });
     }
     const unsettled = page.map(({ message }) => message);
     return { ...summary, owner: driver.nodeName, inFlight: summary.inFlight ?? 0, unsettled, next: next ?? null };
@@ -159,6 +167,10 @@ export class GroupReports {
 
 function moved(group: string): GrapevineError {
   return new GrapevineError('UNAVAILABLE', `The group ${group} is moving to another node.`, { retryAfterSeconds: 1 });
+}
+
+function cursorOf({ hlc, origin, seq }: TopicPlace): string {
+  return encodeCursor({ hlc: hlcToHex(hlc), origin, seq });
 }
 
 /** Throws `INVALID_CURSOR`. */

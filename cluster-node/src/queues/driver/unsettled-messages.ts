@@ -13,6 +13,8 @@ import { startAfter, walkUnsettled } from './topic-walk.ts';
 const sliceSize = 4_096;
 /** A filter needs the message itself instead of its posting, which takes about this many times as long. */
 const filterCost = 16;
+/** Messages that one walk compares with a filter, in about a second. Later ones count as waiting, so that a report comes in time. */
+const maxFiltered = 50_000;
 
 export interface UnsettledMessage extends PostedMessage {
   /** The filter of the group skips it, so it waits for nothing. The owner settles it when a worker asks for jobs. */
@@ -31,14 +33,16 @@ export async function* unsettledMessages(
   after?: TopicPlace,
 ): AsyncGenerator<UnsettledMessage> {
   let start = after ?? startAfter(reader, state.floor());
-  while (start !== undefined) {
-    const { topics, filter } = state.rules;
-    const size = sliceSize / costPerMessage(state);
+  for (let walked = 0; start !== undefined; ) {
+    const { topics } = state.rules;
+    const filter = walked < maxFiltered ? state.rules.filter : undefined;
+    const size = filter === undefined ? sliceSize : sliceSize / filterCost;
     const found = walkUnsettled(reader, topics, start, (place) => state.settledUntil(place))
       .take(size)
       .toArray();
     yield* filter === undefined ? found : withSkips(reader, filter, found);
     if (found.length < size) return;
+    walked += size;
     start = found.at(-1);
     await nextTurn();
   }
