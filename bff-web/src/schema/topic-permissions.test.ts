@@ -113,6 +113,41 @@ test('no subscription sends messages of a topic that the caller may not read', a
   for (const stream of [...closed, open]) await stream.end();
 });
 
+test('patterns, lists and filters select only among the topics that the caller may read', async () => {
+  const selections = [
+    'topic: "*"',
+    'topic: "team-*"',
+    `topics: ["${secret.topic}", "team-b/door"]`,
+    'topic: "team-a/*", topics: ["team-b/*"]',
+  ];
+  const filters = ['', `filter: ${literal({ key: secret.key, headers: secret.headers })}`, 'newestPerKey: true'];
+  const { data: before } = await web.graph('{ messages(topic: "team-b/door") { consistencyToken } }', {}, insider);
+  const follow = async (values) => {
+    const headers = { 'content-type': 'application/json', accept: 'text/event-stream', ...web.identity(outsider) };
+    const query = `subscription { messageAdded(${values}) { message { id } } }`;
+    return collect(await web.request({ method: 'POST', headers, body: JSON.stringify({ query }) }));
+  };
+  const followAll = (since) => {
+    const all = selections.map((selection) => `${selection}, since: "${since}"`);
+    const added = all.flatMap((one) => filters.map((filter) => `${one}, ${filter}`));
+    return Promise.all(added.map(follow));
+  };
+  const since = before.messages.consistencyToken;
+  const live = await followAll(since);
+  const publish = 'mutation ($input: [PublishInput!]!) { publishBatch(input: $input) { message { id } } }';
+  const { data } = await web.graph(publish, { input: [secret, { ...secret, topic: 'team-b/door' }] }, insider);
+  const [hidden, open] = data.publishBatch.map(({ message }) => message.id);
+  const requireOnlyOpen = async (streams) => {
+    for (const stream of streams) {
+      await until(() => stream.text().includes(open));
+      assert.ok(!stream.text().includes(hidden), stream.text());
+      await stream.end();
+    }
+  };
+  // The second ones catch up at a node.
+  await requireOnlyOpen([...live, ...(await followAll(since))]);
+});
+
 test('a schema of a topic that the caller may neither read nor write looks like one that does not exist', async () => {
   const set = `mutation { setMessageSchema(pattern: "${secret.topic}", schema: { title: "umbrella" }) { version } }`;
   assert.equal((await web.graph(set, {}, insider)).data.setMessageSchema.version, 1);
