@@ -34,6 +34,7 @@ import { StreamHub } from './streams/stream-hub.ts';
 export interface NodeHttpOptions extends DispatcherOptions, CompareOptions {
   /** Undefined if work queues are off. */
   readonly queues?: QueueService | undefined;
+  readonly maxStreams?: number;
   readonly metrics: Registry;
   readonly logger: Logger;
   readonly clock: Clock;
@@ -56,7 +57,7 @@ const maxHeaderBytes = 80 * 1024;
 /** Serves the node API. `stop` first ends all streams, because some never end by themselves and others take long. */
 export async function startNodeHttp(options: NodeHttpOptions, address: ListenOptions): Promise<ListeningServer> {
   const streams = {
-    messages: new StreamHub(options.service),
+    messages: new StreamHub(options.service, options.maxStreams),
     changes: new ChangeHub(options.service.views),
     segments: new SegmentStreams(options.service),
     relay: new Relay(options.clock),

@@ -88,11 +88,11 @@ async function serveApi(
   { verifier, access, tls }: NodeNetwork,
   served: Pick<NodeHttpOptions, 'service' | 'queues' | 'tracing'>,
 ): Promise<number> {
-  const { name, host, httpPort: port, maxBodyBytes } = config.node;
+  const { name, host, httpPort: port, maxBodyBytes, maxStreams } = config.node;
   const checks = { headVerifier: nodeHeadVerifier, treeHash: nodeTreeHash };
   const portFlag = 'node.httpPort or GRAPEVINE_NODE__HTTP_PORT';
   const http = await startNodeHttp(
-    { ...served, ...checks, verifier, access, tls, metrics, logger, clock: systemClock, maxBodyBytes },
+    { ...served, ...checks, verifier, access, tls, metrics, logger, clock: systemClock, maxBodyBytes, maxStreams },
     { name: `${name} HTTP`, host, port, portFlag, drainMs, idleGraceMs },
   );
   opened.defer(() => http.stop());

@@ -73,7 +73,7 @@ export class EventStream {
     return this.#hasMore && !this.#full && !this.#response.writableEnded;
   }
 
-  /** Called after a commit. */
+  /** Called when there may be something new to read. */
   wake(): void {
     this.#hasMore = true;
   }

@@ -112,7 +112,7 @@ test('a disconnected client can read the reason, and resumes from its last token
 
 test('limits the number of streams of a node', async (t) => {
   const node = new MemoryNode('node-1');
-  const hub = new StreamHub(node);
+  const hub = new StreamHub(node, 1_000);
   t.after(() => hub.close());
   const responses = Array.from({ length: 1_000 }, unconnected);
   for (const response of responses) hub.open(response, {}, new Map());
@@ -140,3 +140,15 @@ test('a closed hub no longer listens for commits', async () => {
 function unconnected(): ServerResponse {
   return new ServerResponse(new IncomingMessage(new Socket()));
 }
+
+test('a publish makes no reads for the streams of other topics', async (t) => {
+  t.mock.timers.enable({ apis: ['setInterval'] });
+  const node = new MemoryNode('node-1');
+  const hub = new StreamHub(node);
+  t.after(() => hub.close());
+  for (let i = 0; i < 50; i++) hub.open(unconnected(), { topic: `t${i}` }, new Map());
+  await until(() => node.sinceReads === 50);
+  await node.publish('ann', publishRequestSchema.parse({ messages: [{ topic: 't7', body: 'x' }] }));
+  await until(() => node.sinceReads > 50);
+  assert.equal(node.sinceReads, 51);
+});

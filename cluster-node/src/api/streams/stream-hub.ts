@@ -10,8 +10,6 @@ import type { CompleteEntry, StoredEntry } from '../../storage/views/stored-entr
 import { EventStream, type StreamContent, type StreamPage } from './event-stream.ts';
 import { erasureParts, messageParts } from './stream-format.ts';
 
-/** Maximum number of open streams. Each may buffer about 1 MiB of unsent events, and every commit wakes all of them. */
-const maxStreams = 1_000;
 /**
  * Number of entries that are read in one round for all streams together, and for each of them. A round of short messages takes a few
  * milliseconds.
@@ -27,19 +25,30 @@ const minPageItems = 32;
  */
 export class StreamHub {
   readonly #service: Pick<NodeFacade, 'bodies' | 'views' | 'onCommit' | 'suspect'>;
+  readonly #maxStreams: number;
   readonly #streams = new Set<EventStream>();
+  /** The streams of the messages of one topic, by its name. All others are under `undefined`, and every commit wakes them. */
+  readonly #byTopic = new Map<string | undefined, Set<EventStream>>();
+  /** Streams that may have something to read. */
+  readonly #awake = new Set<EventStream>();
   /** Streams whose next message is being fetched from the archive. */
   readonly #fetching = new Set<EventStream>();
-  readonly #unsubscribe: () => void;
+  readonly #unsubscribe: readonly (() => void)[];
   readonly #heartbeat: NodeJS.Timeout;
   #roundScheduled = false;
 
-  constructor(service: Pick<NodeFacade, 'bodies' | 'views' | 'onCommit' | 'suspect'>) {
+  constructor(
+    service: Pick<NodeFacade, 'bodies' | 'views' | 'onCommit' | 'suspect'>,
+    maxStreams = Number.POSITIVE_INFINITY,
+  ) {
     this.#service = service;
-    this.#unsubscribe = service.onCommit(() => {
-      for (const stream of this.#streams) stream.wake();
-      this.#schedule();
-    });
+    this.#maxStreams = maxStreams;
+    this.#unsubscribe = [
+      service.onCommit(() => this.#wake(this.#byTopic.get(undefined))),
+      service.views.onTopics((topics) => {
+        for (const { name } of topics) this.#wake(this.#byTopic.get(name));
+      }),
+    ];
     this.#heartbeat = setInterval(() => this.beat(), streamKeepAliveMs);
   }
 
@@ -54,35 +63,48 @@ export class StreamHub {
    * `OVERLOADED` if too many streams are open.
    */
   open(response: ServerResponse, content: StreamContent, since: Vector): void {
-    if (this.#streams.size >= maxStreams) {
-      throw new GrapevineError('OVERLOADED', `This node already has ${maxStreams} open streams, which is the limit.`, {
-        retryAfterSeconds: 1,
-      });
+    if (this.#streams.size >= this.#maxStreams) {
+      throw new GrapevineError(
+        'OVERLOADED',
+        `This node already has ${this.#maxStreams} open streams, which is its maxStreams.`,
+        {
+          retryAfterSeconds: 1,
+        },
+      );
     }
     const stream = new EventStream(response, content, since);
     this.#streams.add(stream);
-    response.once('close', () => this.#streams.delete(stream));
+    const topic = wakingTopic(stream);
+    this.#byTopic.set(topic, (this.#byTopic.get(topic) ?? new Set<EventStream>()).add(stream));
+    response.once('close', () => this.#remove(stream));
     response.on('drain', () => {
       stream.drained();
-      this.#schedule();
+      if (stream.isReady) this.#wake([stream]);
     });
-    this.#schedule();
+    this.#wake([stream]);
   }
 
   /** Sends keep-alives to idle streams, and closes those whose clients do not read. */
   beat(): void {
     for (const stream of this.#streams) stream.beat();
+    // The streams of quiet topics move on too, so that their next message is not behind a long search.
+    this.#wake(this.#streams);
   }
 
   /** Ends all streams. Readers resume at other nodes with their tokens. */
   close(): void {
     clearInterval(this.#heartbeat);
-    this.#unsubscribe();
+    for (const unsubscribe of this.#unsubscribe) unsubscribe();
     for (const stream of this.#streams) stream.end();
   }
 
-  #schedule(): void {
-    if (this.#roundScheduled) return;
+  #wake(streams: Iterable<EventStream> = []): void {
+    for (const stream of streams) {
+      if (!this.#streams.has(stream)) continue;
+      stream.wake();
+      this.#awake.add(stream);
+    }
+    if (this.#roundScheduled || this.#awake.size === 0) return;
     this.#roundScheduled = true;
     setImmediate(() => {
       this.#roundScheduled = false;
@@ -92,7 +114,8 @@ export class StreamHub {
 
   #round(): void {
     const pages = new Map<string, StreamPage>();
-    const ready = [...this.#streams].filter((stream) => stream.isReady && !this.#fetching.has(stream));
+    const ready = [...this.#awake].filter((stream) => stream.isReady && !this.#fetching.has(stream));
+    this.#awake.clear();
     const items = Math.max(minPageItems, Math.min(maxPageItems, Math.floor(roundItems / ready.length)));
     for (const stream of ready) {
       const key = `${stream.token} ${stream.topic ?? ''} ${stream.access.key} ${stream.ofErasures} ${stream.newestPerKey}`;
@@ -100,7 +123,7 @@ export class StreamHub {
       if (page === undefined) continue;
       pages.set(key, page);
       stream.deliver(page);
-      if (stream.isReady) this.#schedule();
+      if (stream.isReady) this.#wake([stream]);
     }
   }
 
@@ -120,8 +143,16 @@ export class StreamHub {
   }
 
   #end(stream: EventStream): void {
-    this.#streams.delete(stream);
+    this.#remove(stream);
     stream.end();
+  }
+
+  #remove(stream: EventStream): void {
+    this.#streams.delete(stream);
+    this.#awake.delete(stream);
+    const topic = wakingTopic(stream);
+    const others = this.#byTopic.get(topic);
+    if (others?.delete(stream) === true && others.size === 0) this.#byTopic.delete(topic);
   }
 
   /** Continues the stream once the body of its next message is here. If that fails, the reader resumes at another node. */
@@ -129,7 +160,7 @@ export class StreamHub {
     this.#fetching.add(stream);
     const fetched = this.#service.bodies.complete([next]).finally(() => this.#fetching.delete(stream));
     fetched.then(
-      () => this.#schedule(),
+      () => this.#wake([stream]),
       () => this.#end(stream),
     );
   }
@@ -158,6 +189,11 @@ export class StreamHub {
     this.#fetch(stream, next);
     return undefined;
   }
+}
+
+/** Requested erasures are records in a topic of the nodes, whose changes are not announced. */
+function wakingTopic({ topic, ofErasures }: EventStream): string | undefined {
+  return ofErasures ? undefined : topic;
 }
 
 /** Reads the next erasures of a stream. */
