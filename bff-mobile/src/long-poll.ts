@@ -1,36 +1,91 @@
+import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
+import type { Feeds, MessagesRequest } from '@grapevine/shared/cluster-client/feeds/feeds.ts';
+import type { MessageEvent } from '@grapevine/shared/cluster-client/feeds/subscription.ts';
 import type { SyncResponse } from '@grapevine/shared/contracts/node-api.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import type { EndpointPorts } from './endpoint.ts';
+import { PollAlarm } from './poll-alarm.ts';
 
 /** Reads new messages after `since`; with `consistency`, only from a node that has everything that it covers. */
 export type ReadDelta = (since: string | undefined, consistency: string | undefined) => Promise<SyncResponse>;
 
-/** Milliseconds between two reads of a waiting sync while no node reports changes. */
-const pollMs = 1_000;
+export interface PollRequest extends Omit<MessagesRequest, 'since'> {
+  readonly since: string | undefined;
+  /** The client's consistency token. */
+  readonly required: string | undefined;
+  readonly erasures: boolean;
+  readonly limit: number;
+  readonly waitMs: number;
+}
+
+/** A poll that has found nothing up to `since`. */
+interface Wait extends PollRequest {
+  readonly since: string;
+}
 
 /**
  * Returns the first delta with messages or erasures, or an empty one when `waitMs` have passed, the client has disconnected or the service
  * stops. Its token always covers `since`. Throws `NOT_YET` if no node has everything that `required` covers.
  */
 export async function pollDelta(
-  { changes, clock }: Pick<EndpointPorts, 'changes' | 'clock'>,
-  { since, required, topics, waitMs, signal }: PollRequest,
+  feeds: Feeds,
+  caller: Caller,
+  poll: PollRequest,
   read: ReadDelta,
 ): Promise<SyncResponse> {
-  const deadlineMs = clock.monotonicMs() + waitMs;
-  using watch = changes.watch(new Set(topics));
-  let from = since;
-  if (required !== undefined) {
-    const delta = await read(since, required);
-    if (hasNews(delta)) return delta;
-    from = delta.token;
+  using alarm = new PollAlarm(feeds, poll.waitMs, caller.signal);
+  let { since } = poll;
+  const needsRead = poll.required !== undefined || poll.erasures || alarm.isOver;
+  if (since === undefined || needsRead || !feeds.isUpToDate(caller.identity, { ...poll, since })) {
+    const delta = await readOn(read, await read(since, poll.required), alarm);
+    if (hasNews(delta) || alarm.isOver) return delta;
+    since = delta.token;
   }
-  for (;;) {
-    const delta = await readCovered(read, from, changes.token);
-    const leftMs = deadlineMs - clock.monotonicMs();
-    if (hasNews(delta) || leftMs <= 0 || signal?.aborted === true || changes.stopped) return delta;
-    if (!delta.more) await watch.changed(changes.live ? leftMs : Math.min(leftMs, pollMs), signal);
-    from = delta.token;
+  const wait = { ...poll, since };
+  return await (poll.erasures ? withErasures(feeds, caller, wait, alarm, read) : fromFeed(feeds, caller, wait, alarm));
+}
+
+/** Returns the next messages of the feed, without a request to a node. */
+async function fromFeed(feeds: Feeds, { identity }: Caller, wait: Wait, alarm: PollAlarm): Promise<SyncResponse> {
+  let events: readonly MessageEvent[] = [];
+  const subscription = feeds.messages(identity, wait, {
+    deliver(delivered) {
+      events = delivered;
+      alarm.ring();
+      return false;
+    },
+    fail: (error) => alarm.fail(error),
+  });
+  await alarm.next().finally(() => subscription.close());
+  const taken = events.slice(0, wait.limit);
+  const token = taken.at(-1)?.token ?? subscription.token;
+  return { items: taken.map(({ message }) => message), token, more: taken.length < events.length };
+}
+
+/** One token has to cover both messages and erasures, which come from two feeds. So these only say when to read. */
+async function withErasures(
+  feeds: Feeds,
+  { identity }: Caller,
+  wait: Wait,
+  alarm: PollAlarm,
+  read: ReadDelta,
+): Promise<SyncResponse> {
+  let cause: string | undefined;
+  const sink = {
+    deliver(events: readonly { readonly token: string }[]) {
+      cause = events.at(-1)?.token;
+      alarm.ring();
+      return true;
+    },
+    fail: (error: GrapevineError) => alarm.fail(error),
+  };
+  using subscriptions = new DisposableStack();
+  subscriptions.adopt(feeds.messages(identity, wait, sink), (one) => one.close());
+  subscriptions.adopt(feeds.erasures(identity, wait, sink), (one) => one.close());
+  for (let { since } = wait; ; ) {
+    await alarm.next();
+    const delta = await readOn(read, await readCovered(read, since, cause), alarm);
+    if (hasNews(delta) || alarm.isOver) return delta;
+    since = delta.token;
   }
 }
 
@@ -38,24 +93,18 @@ function hasNews({ items, erased = [] }: SyncResponse): boolean {
   return items.length + erased.length > 0;
 }
 
-export interface PollRequest {
-  readonly since: string | undefined;
-  /** The client's consistency token. */
-  readonly required: string | undefined;
-  readonly topics: readonly string[];
-  readonly waitMs: number;
-  readonly signal: AbortSignal | undefined;
+/** A node limits how many entries one read looks at, so an empty delta need not be the last one. */
+async function readOn(read: ReadDelta, first: SyncResponse, alarm: PollAlarm): Promise<SyncResponse> {
+  let delta = first;
+  while (delta.more && !hasNews(delta) && !alarm.isOver) delta = await read(delta.token, undefined);
+  return delta;
 }
 
 /**
- * Reads from a node that already has the change that ended the wait. If there is none, reads from any node: missing messages then end the
- * next wait or come with the next sync.
+ * Reads from a node that already has the event that ended the wait. If there is none, reads from any node: missing messages then come with the
+ * next sync.
  */
-async function readCovered(
-  read: ReadDelta,
-  since: string | undefined,
-  consistency: string | undefined,
-): Promise<SyncResponse> {
+async function readCovered(read: ReadDelta, since: string, consistency: string | undefined): Promise<SyncResponse> {
   try {
     return await read(since, consistency);
   } catch (error) {

@@ -51,6 +51,7 @@ export async function startMobile(nodes = 3, requestTimeoutMs = 30_000): Promise
       return (await response.json()) as Published;
     },
     async stop() {
+      client.feeds.stop();
       await changes.stop();
       await http.stop();
       await parts.stop();

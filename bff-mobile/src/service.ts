@@ -23,6 +23,8 @@ export async function startMobileService(config: Config, logger: Logger): Promis
   const http = await listen(server, { name: serviceName, host, port, portFlag, drainMs, idleGraceMs });
   opened.defer(() => http.stop());
   opened.defer(() => changes.stop());
+  // Long polls respond first, so that the server need not wait for them.
+  opened.defer(() => bff.cluster.feeds.stop());
   // Ends long polls for signals.
   opened.defer(() => bff.presence.stop());
   const running = opened.move();

@@ -39,6 +39,8 @@ export interface WebUnderTest {
   readonly cluster: FakeCluster;
   /** Changes of topics that the client has received. */
   readonly changes: TopicChanges;
+  /** Returns the number of open subscriptions to messages and erasures. */
+  subscribers(): number;
   /** Statistics for the console's charts. */
   readonly figures: FigureRing;
   readonly url: string;
@@ -69,9 +71,9 @@ export async function startWeb(
     requestTimeoutMs: config.requestTimeoutMs ?? 30_000,
     onAttempt: timeCalls(registry),
   });
-  const changes = client.followChanges();
   // Keeps the stream open, so that tests can wait for it.
-  changes.watch(new Set(['unused']));
+  const changes = client.followChanges(3_600_000);
+  changes.need();
   const presence = presenceOf(client, registry);
   const figures = new FigureRing();
   const destination = { write: (line: string) => logged.push(JSON.parse(line)) };
@@ -98,6 +100,7 @@ export async function startWeb(
   return {
     cluster,
     changes,
+    subscribers: () => Object.values(client.feeds.counts()).reduce((sum, count) => sum + count),
     figures,
     url: http.url,
     logged,

@@ -3,7 +3,7 @@ import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
 import { hashSchema, tokenSchema } from '@grapevine/shared/contracts/identifiers.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { jsonParameter } from '@grapevine/shared/contracts/query-parameters.ts';
-import { namedTopics, parseSelection, selectionLimits, syncQueryOf } from '@grapevine/shared/contracts/selection.ts';
+import { parseSelection, selectionLimits, syncQueryOf } from '@grapevine/shared/contracts/selection.ts';
 import { topicPatternSchema } from '@grapevine/shared/contracts/topic-pattern.ts';
 import { wholeNumber } from '@grapevine/shared/contracts/whole-number.ts';
 import { z } from 'zod';
@@ -87,13 +87,15 @@ export const syncEndpoints = [
           consistency,
         });
       const poll = {
+        ...selection,
+        ...query,
         since,
         required,
-        topics: namedTopics(selection) ?? [],
+        newestPerKey: newestPerKey === 'true',
         waitMs: wait * 1_000,
-        signal: caller.signal,
       };
-      const { items, erased, token, more } = await (wait === 0 ? read(since, required) : pollDelta(ports, poll, read));
+      const delta = wait === 0 ? read(since, required) : pollDelta(ports.cluster.feeds, caller, poll, read);
+      const { items, erased, token, more } = await delta;
       const body = { items: items.map(messageView), erased: erased?.map(({ id }) => id), token, more };
       return { headers: { [consistencyHeader]: token }, body };
     },

@@ -58,9 +58,7 @@ describe('repeated operations', () => {
     await publish('other', 'x');
     assert.deepEqual((await read('kept')).bodies, ['one']);
     assert.equal(pageCalls(), before);
-    using watch = web.changes.watch(new Set(['kept']));
     await publish('kept', 'two');
-    await watch.changed(30_000, undefined);
     assert.deepEqual((await read('kept')).bodies, ['one', 'two']);
     assert.equal(pageCalls(), before + 1);
     const metrics = await (await fetch(`${web.url}/metrics`)).text();

@@ -67,9 +67,9 @@ test('messages arrive as they are published, a token resumes, and unsubscribing 
   const query = 'subscription { messageAdded(topic: "live") { message { body } consistencyToken } }';
   const other = second.iterate<Added>({ query, operationName: '' });
   const waiting = other.next();
-  await until(() => openStreams() === 2);
+  await until(() => web.subscribers() === 2);
   await rest.return?.();
-  await until(() => openStreams() === 1);
+  await until(() => web.subscribers() === 1);
   await publish('four');
   assert.equal((await waiting).value?.data?.messageAdded.message.body, 'four');
   await second.dispose();
@@ -136,7 +136,7 @@ test('data that violates the protocol closes the connection and does no harm', a
 test('rejects subscriptions above the limit, and keeps the others', async () => {
   const crowded = client(web);
   const events = Array.from({ length: 100 }, () => added(crowded).next());
-  await until(() => openStreams() === 100);
+  await until(() => web.subscribers() === 100 && openStreams() === 1);
   const query = 'subscription { messageAdded(topic: "live") { consistencyToken } }';
   assert.equal(await codeOf(crowded, query), 'BAD_REQUEST');
   await publish('for a hundred');

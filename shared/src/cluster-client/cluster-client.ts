@@ -19,7 +19,7 @@ import { hasAllKeys } from './call.ts';
 import type { Caller } from './caller.ts';
 import { type CallResponse, type CallsOptions, ClusterCalls } from './cluster-calls.ts';
 import { clusterSource, type FeedSource } from './feeds/feed-source.ts';
-import { Feeds, type MessagesRequest } from './feeds/feeds.ts';
+import { Feeds, type FeedsOptions, type MessagesRequest } from './feeds/feeds.ts';
 import { PulledEvents } from './feeds/pulled-events.ts';
 import type { ErasureEvent, MessageEvent, SubscriptionRequest } from './feeds/subscription.ts';
 import { OwnWrites } from './own-writes.ts';
@@ -77,12 +77,12 @@ export class ClusterClient implements Stoppable {
   readonly #calls: ClusterCalls;
   readonly #writes = new OwnWrites();
 
-  constructor(options: CallsOptions) {
+  constructor(options: CallsOptions & Pick<FeedsOptions, 'maxSubscriptions'>) {
     this.#calls = new ClusterCalls(options);
     this.#queues = new QueueCalls(this.#calls);
     this.relays = new RelayCalls(this.#calls);
     this.#source = clusterSource(this.#calls);
-    this.feeds = new Feeds({ source: this.#source, clock: options.clock });
+    this.feeds = new Feeds({ ...options, source: this.#source });
   }
 
   /** Publishes and erasures that have ended so far. `TopicChanges` needs their number from before a read. */

@@ -62,28 +62,6 @@ test('continues at another node when the followed one fails', async () => {
   await until(() => !changes.of.stands(kept));
 });
 
-test('a watch resolves for changes of its topics only, including earlier ones, and when the node is lost', async () => {
-  await using under = await startClient();
-  const { client, cluster } = under;
-  await using changes = new Followed(client);
-  await until(() => changes.of.live);
-  using watch = changes.of.watch(new Set(['a']));
-  using other = changes.of.watch(new Set(['never']));
-  using all = changes.of.watch(new Set());
-  let woken = false;
-  void other.changed(60_000, undefined).then(() => {
-    woken = true;
-  });
-  await publish(client, 'a');
-  await watch.changed(60_000, undefined);
-  await all.changed(60_000, undefined);
-  assert.equal(woken, false);
-  const waiting = watch.changed(60_000, undefined);
-  for (const node of cluster.nodes) await node.stop();
-  await waiting;
-  await until(() => woken);
-});
-
 test('follows a node only while somebody needs it', async () => {
   await using under = await startClient();
   const { client, cluster } = under;
@@ -96,12 +74,7 @@ test('follows a node only while somebody needs it', async () => {
     // Each question counts as a need, so the stream stays open.
     await until(() => changes.stands(kept));
     await until(() => feeds() === 0 && !changes.live);
-    using watch = changes.watch(new Set(['a']));
-    // Wakes up when the node is followed, because the topic may have changed before.
-    await watch.changed(60_000, undefined);
-    await until(() => changes.live);
-    await publish(client, 'a');
-    await watch.changed(60_000, undefined);
+    await until(() => changes.stands(kept));
     assert.equal(feeds(), 1);
   } finally {
     await changes.stop();
@@ -118,7 +91,7 @@ test('can be stopped while it waits for a node', async () => {
   const { client, cluster } = under;
   for (const node of cluster.nodes) await node.stop();
   const changes = client.followChanges();
-  using _watch = changes.watch(new Set());
+  changes.need();
   await changes.stop();
   assert.equal(changes.live, false);
 });
@@ -128,9 +101,8 @@ class Followed implements AsyncDisposable {
   readonly of: ReturnType<ClusterClient['followChanges']>;
 
   constructor(client: ClusterClient) {
-    this.of = client.followChanges();
-    // Keeps the stream open.
-    this.of.watch(new Set(['unused']));
+    this.of = client.followChanges(3_600_000);
+    this.of.need();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

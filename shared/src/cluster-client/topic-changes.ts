@@ -32,7 +32,7 @@ export interface TopicState {
  * Follows the changes of one node, so that responses about a topic can be cached exactly until the topic changes. While no node is followed,
  * every cached response is invalid. After a change of node, the current state of the new node decides.
  *
- * Follows no node while there are neither watches nor questions about cached responses: under load, nodes send up to 200 events per second, and a
+ * Follows no node while there are no questions about cached responses: under load, nodes send up to 200 events per second, and a
  * service that only publishes needs none of them.
  */
 export class TopicChanges implements Stoppable {
@@ -41,10 +41,9 @@ export class TopicChanges implements Stoppable {
   readonly #writes: OwnWrites;
   readonly #caller: Caller;
   readonly #ended = new AbortController();
-  readonly #watches = new Set<TopicWatch>();
   readonly #unusedMs: number;
   readonly #running: Promise<void>;
-  /** Whether `stands` was called recently. */
+  /** Whether it was needed recently. */
   #wasAsked = false;
   /** Begins to follow a node, if that waits until somebody needs it. */
   #begin: () => void = () => undefined;
@@ -52,7 +51,6 @@ export class TopicChanges implements Stoppable {
   readonly #digests = new Map<string, string>();
   /** State of the followed node since which `#digests` contains all changes; undefined while no node is followed. */
   #floor: Vector | undefined;
-  #token = '';
 
   /** `closesAfterMs`: time after which an unused stream is closed. */
   constructor(calls: ClusterCalls, writes: OwnWrites, closesAfterMs = unusedMs) {
@@ -64,37 +62,24 @@ export class TopicChanges implements Stoppable {
     this.#running = this.#follow();
   }
 
-  /** Whether `stop` was called, so that long polls should end. */
-  get stopped(): boolean {
-    return this.#ended.signal.aborted;
-  }
-
   /** Whether a node is being followed right now. */
   get live(): boolean {
     return this.#floor !== undefined;
   }
 
-  /** Covers all changes received so far; undefined while no node is followed. */
-  get token(): string | undefined {
-    return this.live ? this.#token : undefined;
+  /** Follows a node from now on, until neither this nor `stands` is called for a while. */
+  need(): void {
+    this.#wasAsked = true;
+    this.#begin();
   }
 
   /** Whether the topic has not changed, according to the events of the followed node, and to this service's own writes, which it may not have yet. */
   stands({ topic, digest, vector, writes }: TopicState): boolean {
-    this.#wasAsked = true;
-    this.#begin();
+    this.need();
     if (this.#floor === undefined || this.#writes.hasSince(topic, writes)) return false;
     const latest = this.#digests.get(topic);
     // The topic has not changed since the floor, so a response that covers the floor is current.
     return latest === undefined ? covers(vector, this.#floor) : latest === digest;
-  }
-
-  /** Watches `topics` for changes; an empty set means all topics. The caller must dispose the watch. */
-  watch(topics: ReadonlySet<string>): TopicWatch {
-    const watch = new TopicWatch(topics, () => this.#watches.delete(watch));
-    this.#watches.add(watch);
-    this.#begin();
-    return watch;
   }
 
   async stop(): Promise<void> {
@@ -106,11 +91,11 @@ export class TopicChanges implements Stoppable {
   async #follow(): Promise<void> {
     const { signal } = this.#ended;
     while (!signal.aborted) {
-      if (!this.#isNeeded) await this.#untilNeeded();
+      if (!this.#wasAsked) await this.#untilNeeded();
       if (signal.aborted) return;
       const unused = new AbortController();
       const timer = setInterval(() => {
-        if (!this.#isNeeded) unused.abort();
+        if (!this.#wasAsked) unused.abort();
         this.#wasAsked = false;
       }, this.#unusedMs);
       const either = AbortSignal.any([signal, unused.signal]);
@@ -123,14 +108,8 @@ export class TopicChanges implements Stoppable {
         clearInterval(timer);
       }
       this.#floor = undefined;
-      // Changes may be missed from now on, so all waiting requests must check by themselves.
-      for (const watch of this.#watches) watch.note();
       await pause(retryMs, either);
     }
-  }
-
-  get #isNeeded(): boolean {
-    return this.#wasAsked || this.#watches.size > 0;
   }
 
   /** Resolves when somebody needs changes, or after `stop`. */
@@ -153,57 +132,14 @@ export class TopicChanges implements Stoppable {
   }
 
   #take({ token, topics }: ChangesEvent): void {
-    this.#token = token;
     const vector = decodeToken(token);
     // After logs were closed, a vector no longer names them, so new responses would not cover the floor.
     const isComparable = this.#floor !== undefined && covers(vector, this.#floor);
     if (!isComparable || this.#digests.size + topics.length > maxTopics) {
       this.#digests.clear();
       this.#floor = vector;
-      // Their topics may have changed before the node was followed.
-      for (const watch of this.#watches) watch.note();
     } else {
       for (const { name, digest } of topics) this.#digests.set(name, digest);
     }
-    const names = topics.map(({ name }) => name);
-    for (const watch of this.#watches) watch.note(names);
-  }
-}
-
-/** Records whether topics have changed since the watch was created or `changed` last resolved. */
-export class TopicWatch implements Disposable {
-  readonly #topics: ReadonlySet<string>;
-  readonly #onClose: () => void;
-  #changed = false;
-  #wake: (() => void) | undefined;
-
-  constructor(topics: ReadonlySet<string>, onClose: () => void) {
-    this.#topics = topics;
-    this.#onClose = onClose;
-  }
-
-  /** Resolves at the next change, or immediately if there was one already; at the latest after `timeoutMs` or when `signal` is aborted. */
-  async changed(timeoutMs: number, signal: AbortSignal | undefined): Promise<void> {
-    const waited = new AbortController();
-    this.#wake = () => waited.abort();
-    if (!this.#changed) {
-      await pause(timeoutMs, signal === undefined ? waited.signal : AbortSignal.any([signal, waited.signal]));
-    }
-    this.#wake = undefined;
-    this.#changed = false;
-  }
-
-  /** Records a change of `topics`, or of unknown topics if it is undefined. */
-  note(topics?: readonly string[]): void {
-    const concerns =
-      topics === undefined ||
-      (this.#topics.size === 0 ? topics.length > 0 : topics.some((name) => this.#topics.has(name)));
-    if (!concerns) return;
-    this.#changed = true;
-    this.#wake?.();
-  }
-
-  [Symbol.dispose](): void {
-    this.#onClose();
   }
 }

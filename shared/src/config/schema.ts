@@ -246,6 +246,14 @@ const node = z
       .max(1024 * 1024)
       .default(limits.messageBodyBytes)
       .describe('Largest message body in bytes. Higher: larger segments, so a lost datagram costs more.'),
+    maxStreams: z
+      .int()
+      .min(10)
+      .max(100_000)
+      .default(1_000)
+      .describe(
+        'Maximum open streams of messages; further ones get OVERLOADED. A BFF needs up to three, but one of release 0.2.0 needs one for each subscription. Higher: each can take 1 MiB.',
+      ),
     queueBytes: z
       .int()
       .min(1024 * 1024)
@@ -294,6 +302,12 @@ const bff = (defaultPort: number) => ({
     .max(120_000)
     .default(10_000)
     .describe('Timeout of one call to the cluster in milliseconds, including retries.'),
+  maxSubscriptions: z
+    .int()
+    .min(1)
+    .max(10_000_000)
+    .default(250_000)
+    .describe('Maximum subscriptions and long polls; further ones get OVERLOADED. Higher: each takes a few KB.'),
   maxRequestBytes: z
     .int()
     .min(1_024)
@@ -308,7 +322,7 @@ const slowReaderMs = z
   .max(600_000)
   .default(20_000)
   .describe(
-    'Milliseconds that a subscriber may take to read one event; after that, its subscription ends with SLOW_READER. Higher: a slow subscriber occupies up to 1 MiB of a node’s memory for longer.',
+    'Milliseconds that a subscriber may take to read one event; after that, its subscription ends with SLOW_READER. Higher: a slow subscriber occupies a few MiB of this service’s memory for longer.',
   );
 
 /** All of them are read every few seconds. */

@@ -2,6 +2,7 @@ import type { Logger } from 'pino';
 import type { Registry } from 'prom-client';
 import { timeCalls } from '../cluster-client/call-metrics.ts';
 import { ClusterClient } from '../cluster-client/cluster-client.ts';
+import { exposeFeeds } from '../cluster-client/feeds/feed-metrics.ts';
 import type { Config } from '../config/schema.ts';
 import { watchCertificateExpiry } from '../http/certificate-expiry.ts';
 import { MutualTls } from '../http/mutual-tls.ts';
@@ -42,7 +43,7 @@ export async function openBff(
   config: Config,
   logger: Logger,
 ): Promise<OpenBff> {
-  const { seeds, nodeTls, requestTimeoutMs, tls: tlsFiles } = config[section];
+  const { seeds, nodeTls, requestTimeoutMs, maxSubscriptions, tls: tlsFiles } = config[section];
   const clock = systemClock;
   await using opened = new AsyncDisposableStack();
   const keys = opened.use(await openBffKeys(config.secrets, nodeTls, clock, logger));
@@ -62,10 +63,12 @@ export async function openBff(
     random: systemRandom,
     tls: keys.tls,
     requestTimeoutMs,
+    maxSubscriptions,
     onAttempt: timeCalls(registry),
     logger,
   });
   opened.defer(() => cluster.stop());
+  exposeFeeds(registry, cluster.feeds);
   const { relays } = cluster;
   const presence = new Presence({ relays, clock, random: systemRandom, registry, config: config.presence });
   opened.defer(() => presence.stop());

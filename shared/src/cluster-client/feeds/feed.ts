@@ -81,6 +81,12 @@ export class Feed<Event extends FeedEvent> {
     return new FeedSubscription(this, subscriber);
   }
 
+  /** Whether the feed is open, and has had no event of `topics` that `token` does not cover. */
+  isCoveredBy(token: string, topics: TopicAccess): boolean {
+    const position = this.#run?.position;
+    return position !== undefined && covers(decodeToken(token), position.required(topics));
+  }
+
   tokenOf(subscriber: Subscriber<Event>): string {
     const position = subscriber.state === 'live' ? this.#run?.position : undefined;
     return position === undefined ? subscriber.token : tokenAt(subscriber, position.token);
@@ -226,7 +232,7 @@ export class Feed<Event extends FeedEvent> {
     const position = this.#run?.position;
     if (position === undefined) {
       this.#starting.add(subscriber);
-    } else if (covers(decodeToken(subscriber.token), position.required(subscriber.topics))) {
+    } else if (this.isCoveredBy(subscriber.token, subscriber.topics)) {
       this.#join(subscriber, position.uncovered, { from: position.token, to: position.token, leads: new Map() });
     } else {
       this.#queueRead(subscriber);

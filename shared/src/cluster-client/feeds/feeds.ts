@@ -5,56 +5,98 @@ import { topicAccess } from '../../identity/topic-access.ts';
 import { Feed, type FeedPorts } from './feed.ts';
 import { erasures, messages, states } from './feed-kinds.ts';
 import { ReadQueue } from './read-queue.ts';
-import type { ErasureEvent, FeedEvent, MessageEvent, Sink, Subscription, SubscriptionRequest } from './subscription.ts';
+import type { SubscriberState } from './subscriber.ts';
+import type { ErasureEvent, MessageEvent, Sink, Subscription, SubscriptionRequest } from './subscription.ts';
 
 export interface MessagesRequest extends SubscriptionRequest {
   /** Only messages that are the newest of their key. */
   readonly newestPerKey?: boolean | undefined;
 }
 
+export interface FeedsOptions extends Omit<FeedPorts, 'reads'> {
+  readonly maxSubscriptions?: number | undefined;
+}
+
 /**
  * All subscriptions of a process. They share one stream from a node for each kind of event, which is open only while it has subscribers.
  *
  * A subscriber gets every event after its token that it has selected and may read, once and in the order of each log, also when nodes fail.
- * Its subscription fails if no node can be reached for `requestTimeoutMs`. Subscribing throws `INVALID_CURSOR` or `FORBIDDEN`.
+ * Its subscription fails if no node can be reached for `requestTimeoutMs`. Subscribing throws `INVALID_CURSOR`, `FORBIDDEN`, `OVERLOADED`
+ * or, after `stop`, `UNAVAILABLE`.
  */
 export class Feeds {
   readonly #messages: Feed<MessageEvent>;
   readonly #states: Feed<MessageEvent>;
   readonly #erasures: Feed<ErasureEvent>;
+  readonly #all: readonly (Feed<MessageEvent> | Feed<ErasureEvent>)[];
+  readonly #reads = new ReadQueue();
+  readonly #maxSubscriptions: number;
+  #stopped = false;
 
-  constructor({ source, clock }: Omit<FeedPorts, 'reads'>) {
-    const ports = { source, clock, reads: new ReadQueue() };
+  constructor({ source, clock, maxSubscriptions = Number.POSITIVE_INFINITY }: FeedsOptions) {
+    const ports = { source, clock, reads: this.#reads };
     this.#messages = new Feed(messages, ports);
     this.#states = new Feed(states, ports);
     this.#erasures = new Feed(erasures, ports);
+    this.#all = [this.#messages, this.#states, this.#erasures];
+    this.#maxSubscriptions = maxSubscriptions;
+  }
+
+  get stopped(): boolean {
+    return this.#stopped;
+  }
+
+  /** Reads from nodes so far, for subscribers that were behind. */
+  get reads(): number {
+    return this.#reads.started;
+  }
+
+  /** Returns the number of subscribers in each state. */
+  counts(): Record<SubscriberState, number> {
+    const counts = { live: 0, behind: 0, paused: 0 };
+    for (const feed of this.#all) for (const { state } of feed.subscribers) if (state !== 'closed') counts[state]++;
+    return counts;
   }
 
   messages(identity: Identity, request: MessagesRequest, sink: Sink<MessageEvent>): Subscription {
-    return this.#subscribe(request.newestPerKey === true ? this.#states : this.#messages, identity, request, sink);
+    this.#admit(identity, request);
+    return this.#feedOf(request).subscribe(identity, request, sink);
   }
 
   /** Erasures can be repeated after a change of node. The filter does not apply to them. */
   erasures(identity: Identity, request: SubscriptionRequest, sink: Sink<ErasureEvent>): Subscription {
-    return this.#subscribe(this.#erasures, identity, request, sink);
+    this.#admit(identity, request);
+    return this.#erasures.subscribe(identity, request, sink);
   }
 
-  /** Ends all subscriptions with `UNAVAILABLE`. */
+  /** Whether it is known without a read that this subscription has no messages to catch up with. */
+  isUpToDate(identity: Identity, request: MessagesRequest): boolean {
+    const topics = topicAccess(identity, 'messages:read').within(request.topics);
+    return this.#feedOf(request).isCoveredBy(request.since, topics);
+  }
+
+  /** Ends all subscriptions with `UNAVAILABLE`, and refuses further ones. */
   stop(): void {
-    const error = new GrapevineError('UNAVAILABLE', 'This instance is stopping. Subscribe again with the last token.');
-    for (const feed of [this.#messages, this.#states, this.#erasures]) feed.fail(error);
+    this.#stopped = true;
+    for (const feed of this.#all) feed.fail(stopping());
   }
 
-  #subscribe<Event extends FeedEvent>(
-    feed: Feed<Event>,
-    identity: Identity,
-    request: SubscriptionRequest,
-    sink: Sink<Event>,
-  ): Subscription {
+  #feedOf({ newestPerKey }: MessagesRequest): Feed<MessageEvent> {
+    return newestPerKey === true ? this.#states : this.#messages;
+  }
+
+  #admit(identity: Identity, { since }: SubscriptionRequest): void {
     if (topicAccess(identity, 'messages:read').ranges.length === 0) {
       throw new GrapevineError('FORBIDDEN', 'This requires the scope messages:read.');
     }
-    decodeToken(request.since);
-    return feed.subscribe(identity, request, sink);
+    decodeToken(since);
+    if (this.#stopped) throw stopping();
+    if (this.#all.reduce((sum, feed) => sum + feed.subscribers.size, 0) < this.#maxSubscriptions) return;
+    const message = `This instance already has ${this.#maxSubscriptions} subscriptions, which is its maxSubscriptions.`;
+    throw new GrapevineError('OVERLOADED', message, { retryAfterSeconds: 1 });
   }
+}
+
+function stopping(): GrapevineError {
+  return new GrapevineError('UNAVAILABLE', 'This instance is stopping. Subscribe again with the last token as since.');
 }

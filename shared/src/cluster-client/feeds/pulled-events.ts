@@ -27,9 +27,9 @@ export class PulledEvents<Event> implements AsyncIterableIterator<Event, undefin
     this.#signal = signal;
   }
 
-  /** Covers what the consumer has taken and what was skipped since. Undefined before the start, and while events wait. */
+  /** Covers what the consumer has taken and what was skipped since. Undefined before the start, after the end, and while events wait. */
   get token(): string | undefined {
-    return this.#deliveries.length === 0 ? this.#subscription?.token : undefined;
+    return this.#deliveries.length === 0 && !this.#isEnded ? this.#subscription?.token : undefined;
   }
 
   [Symbol.asyncIterator](): this {

@@ -11,6 +11,8 @@ export class ReadQueue {
   /** In the order of their next turns. A subscriber has at most one read here. */
   readonly #bySubject = new Map<string, Set<Read>>();
   #running = 0;
+  /** Reads that have begun so far. */
+  started = 0;
 
   /** The read does not start before the current task has ended. */
   add(subject: string, read: Read): void {
@@ -22,6 +24,7 @@ export class ReadQueue {
     this.#running++;
     await Promise.resolve();
     for (let read = this.#next(); read !== undefined; read = this.#next()) {
+      this.started++;
       const { promise: turn, resolve } = Promise.withResolvers<void>();
       const timer = setTimeout(resolve, maxTurnMs).unref();
       await Promise.race([read(), turn]);
