@@ -4,9 +4,11 @@ import { deadLetterEndpoints } from './routes/dead-letters.ts';
 import { messageEndpoints } from './routes/message.ts';
 import { countEndpoints } from './routes/message-count.ts';
 import { outboxEndpoints } from './routes/outbox.ts';
+import { presenceEndpoints } from './routes/presence.ts';
 import { publishEndpoints } from './routes/publish.ts';
 import { queueEndpoints } from './routes/queues.ts';
 import { schemaEndpoints } from './routes/schemas.ts';
+import { signalEndpoints } from './routes/signals.ts';
 import { syncEndpoints } from './routes/sync.ts';
 import { pageEndpoints } from './routes/topic-messages.ts';
 import { topicEndpoints } from './routes/topics.ts';
@@ -20,6 +22,8 @@ export const endpoints: readonly Endpoint[] = [
   ...messageEndpoints,
   ...syncEndpoints,
   ...outboxEndpoints,
+  ...signalEndpoints,
+  ...presenceEndpoints,
   ...schemaEndpoints,
   ...queueEndpoints,
   ...deadLetterEndpoints,

@@ -11,6 +11,8 @@ import { type MobileUnderTest, post, startMobile } from './mobile.fixture.ts';
 const secret = { topic: 'team-a/plans', body: 'launch at dawn', key: 'apollo', headers: { code: 'umbrella' } };
 /** A group requires permission to read its topics, whether they exist or not. */
 const missing = { topic: 'team-b/none', pattern: 'team-b/none', id: '0'.repeat(64), group: 'team-a/none' };
+/** So do signals and presence. */
+const missingRoom = { topic: 'team-a/none' };
 const outsider = {
   subject: 'eve',
   scopes: ['messages:read:team-b/*', 'messages:write:team-b/*', 'queues:work', 'cluster:read'],
@@ -27,6 +29,8 @@ before(async () => {
   assert.equal((await mobile.call(`/schemas/${segment}`, { ...schema, method: 'PUT' })).status, 200);
   const group = { ...post({ topics: [topic] }), method: 'PATCH' };
   assert.equal((await mobile.call('/queues/planners', group)).status, 200);
+  const member = { ...post({ state: secret.body }), method: 'PUT' };
+  assert.equal((await mobile.call(`/topics/${segment}/presence/phone`, member)).status, 200);
 });
 after(() => mobile.stop());
 
@@ -48,7 +52,7 @@ const queries = {
 
 test('no read returns anything of a topic that the caller may not read', async () => {
   const found = [];
-  for (const { path } of endpoints.filter(({ method }) => method === 'get')) {
+  for (const { path, tag } of endpoints.filter(({ method }) => method === 'get')) {
     for (const query of ['', ...(queries[path] ?? [])]) {
       const url = urlOf(path, { topic: secret.topic, pattern: secret.topic, group: 'planners', id }) + query;
       const known = await (await mobile.call(url)).text();
@@ -56,7 +60,8 @@ test('no read returns anything of a topic that the caller may not read', async (
       const response = await mobile.call(url, { headers: mobile.identity(outsider) });
       const text = await response.text();
       assert.deepEqual(tracesIn(text), [], `${url}: ${text}`);
-      const other = await mobile.call(urlOf(path, missing) + query, { headers: mobile.identity(outsider) });
+      const unused = tag === 'presence' ? missingRoom : missing;
+      const other = await mobile.call(urlOf(path, unused) + query, { headers: mobile.identity(outsider) });
       assert.equal(response.status, other.status, `${url} looks like a topic or message that does not exist`);
     }
   }
@@ -67,6 +72,7 @@ test('no read returns anything of a topic that the caller may not read', async (
     '/messages/{id}',
     '/messages/{id}/proof',
     '/sync',
+    '/topics/{topic}/presence',
     '/schemas',
     '/schemas/{pattern}',
     '/queues',
@@ -78,10 +84,16 @@ test('no read returns anything of a topic that the caller may not read', async (
 test('a message can be published only to topics that the caller may write', async () => {
   const writes = endpoints.filter(({ method }) => method === 'post').map(({ path }) => path);
   const queueWrites = ['/queues/{group}/replay', '/queues/{group}/redrive'];
-  const known = ['/topics/{topic}/messages', '/outbox', '/schemas/{pattern}/check', ...queueWrites];
+  const known = [
+    '/topics/{topic}/messages',
+    '/outbox',
+    '/topics/{topic}/signals',
+    '/schemas/{pattern}/check',
+    ...queueWrites,
+  ];
   assert.deepEqual(writes, known, 'add new ones here');
   const headers = mobile.identity(outsider);
-  const check = (pattern) => mobile.call(urlOf(writes[2], { pattern }), post({ body: '1' }, headers));
+  const check = (pattern) => mobile.call(urlOf(writes[3], { pattern }), post({ body: '1' }, headers));
   assert.deepEqual([(await check(secret.topic)).status, (await check('team-b/none')).status], [404, 404]);
   const publish = (topic) => mobile.call(urlOf(writes[0], { topic }), post({ body: 'x' }, headers));
   assert.equal((await publish('team-b/lobby')).status, 201);
@@ -98,6 +110,23 @@ test('a message can be published only to topics that the caller may write', asyn
       ['team-b/lobby', 2],
     ],
   );
+});
+
+test('every operation for signals and presence requires its scope for the topic', async () => {
+  const operations = endpoints.filter(({ tag }) => tag === 'presence');
+  assert.equal(operations.length, 5);
+  for (const { method, path, body } of operations) {
+    const url =
+      urlOf(path, { topic: secret.topic, session: 'tablet' }) +
+      (path.endsWith('signals') && method === 'get' ? '?wait=0' : '');
+    const send = (scopes) => {
+      const headers = mobile.identity({ subject: 'eve', scopes });
+      return mobile.call(url, { ...(body ? post(body.example, headers) : { headers }), method: method.toUpperCase() });
+    };
+    const [own, other] = method === 'get' ? ['read', 'write'] : ['write', 'read'];
+    assert.equal((await send([`messages:${own}:team-b/*`, `messages:${other}`])).status, 403, `${method} ${path}`);
+    assert.ok((await send([`messages:${own}:team-a/*`])).ok, `${method} ${path}`);
+  }
 });
 
 test('a group can be changed only by callers who may read its topics', async () => {

@@ -26,6 +26,7 @@ function requestFor({ method, path, query, body }: Endpoint, more: RequestInit =
     .replace('{topic}', 'described')
     .replace('{pattern}', 'sketched')
     .replace('{group}', 'described')
+    .replace('{session}', 'phone')
     .replace('{id}', method === 'delete' ? erasedId : id);
   const search = query?.shape['limit'] === undefined ? '' : '?limit=5';
   return [

@@ -11,6 +11,7 @@ const tags = [
   { name: 'topics', description: 'Topics that can be read.' },
   { name: 'messages', description: 'Reading, publishing and verifying messages.' },
   { name: 'offline', description: 'For devices that are not always connected.' },
+  { name: 'presence', description: 'Signals, which are not stored, and who is present in a topic.' },
   { name: 'schemas', description: 'JSON Schemas that messages must match.' },
   { name: 'queues', description: 'Work queues: why messages wait, and what to do about it.' },
   { name: 'cluster', description: 'For operators.' },

@@ -9,6 +9,8 @@ import './message-schema.ts';
 import './message-added.ts';
 import './message-erased.ts';
 import './message-seen.ts';
+import './signal.ts';
+import './presence.ts';
 import './cluster.ts';
 import './forget.ts';
 import './repair.ts';

@@ -53,6 +53,16 @@ const argumentsOf = () => ({
   'Cluster.compare': [{ a: 'node-1', b: 'node-2' }],
 });
 
+/** The fields for signals and presence: the scope that each needs, and its call. */
+const live = {
+  mutation: { signal: ['write', 'signal(topic: $topic, body: 1)'] },
+  subscription: {
+    signals: ['read', 'signals(topic: $topic) { author }'],
+    join: ['write', 'join(topic: $topic, session: "tab") { id }'],
+    presenceChanged: ['read', 'presenceChanged(topic: $topic) { count }'],
+  },
+};
+
 /** Fields that do not lead to messages, or that have tests of their own below. */
 const others = ['Query.messageSchemas', 'Query.messageSchema', 'Query.checkMessage'];
 
@@ -89,7 +99,7 @@ test('a topic that the caller may not read looks like one that does not exist', 
 
 test('no subscription sends messages of a topic that the caller may not read', async () => {
   const names = Object.keys(schema.getSubscriptionType().getFields());
-  const known = ['clusterChanged', 'messageAdded', 'messageErased', 'messageSeen'];
+  const known = ['clusterChanged', 'messageAdded', 'messageErased', 'messageSeen', ...Object.keys(live.subscription)];
   assert.deepEqual(new Set(names), new Set(known), 'add new ones here');
   const follow = async (query, who) => {
     const headers = { 'content-type': 'application/json', accept: 'text/event-stream', ...web.identity(who) };
@@ -146,6 +156,26 @@ test('patterns, lists and filters select only among the topics that the caller m
   };
   // The second ones catch up at a node.
   await requireOnlyOpen([...live, ...(await followAll(since))]);
+});
+
+test('every field for signals and presence requires its scope for the topic', async () => {
+  for (const [type, fields] of Object.entries(live)) {
+    for (const [own, call] of Object.values(fields)) {
+      const firstResult = async (scopes) => {
+        const who = web.identity({ subject: 'eve', scopes });
+        const headers = { 'content-type': 'application/json', accept: 'text/event-stream', ...who };
+        const request = { query: `${type} ($topic: String!) { ${call} }`, variables: { topic: secret.topic } };
+        const stream = collect(await web.request({ method: 'POST', headers, body: JSON.stringify(request) }));
+        const [, json] = await until(() => /^data: (.+)\n/m.exec(stream.text()) ?? undefined);
+        await stream.end();
+        return JSON.parse(json);
+      };
+      const other = own === 'read' ? 'write' : 'read';
+      const refused = await firstResult([`messages:${own}:team-b/*`, `messages:${other}`]);
+      assert.equal(refused.errors?.[0].extensions.code, 'FORBIDDEN', call);
+      assert.equal((await firstResult([`messages:${own}:team-a/*`])).errors, undefined, call);
+    }
+  }
 });
 
 test('a schema of a topic that the caller may neither read nor write looks like one that does not exist', async () => {

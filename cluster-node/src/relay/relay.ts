@@ -79,7 +79,8 @@ export class Relay {
       this.#copies.expire(this.#clock.monotonicMs());
       this.#afterChange();
     };
-    this.#expiry = this.#clock.setTimer(expire, this.#copies.nextExpiryMs - this.#clock.monotonicMs()).unref();
+    const delayMs = Math.max(0, this.#copies.nextExpiryMs - this.#clock.monotonicMs());
+    this.#expiry = this.#clock.setTimer(expire, delayMs).unref();
   }
 
   #sendMembers(following: Following): void {
