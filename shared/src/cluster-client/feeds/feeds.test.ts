@@ -1,0 +1,104 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { encodeToken } from '../../contracts/consistency-token.ts';
+import { SeededRandom } from '../../ports/random.ts';
+import { Feeds } from './feeds.ts';
+import { ModelCluster } from './model-cluster.fixture.ts';
+
+function start(t, maxSubscriptions = undefined) {
+  const cluster = new ModelCluster(new SeededRandom(1), 1);
+  const feeds = new Feeds({ source: cluster, clock: { monotonicMs: () => 0 }, maxSubscriptions });
+  t.after(() => feeds.stop());
+  const subscribe = (topic, { since = cluster.tokenOfAnyNode(), subject = 'ada', wantsMore = true } = {}) => {
+    const events = [];
+    const sink = { deliver: (more) => events.push(...more) > 0 && wantsMore, fail: () => {} };
+    const subscription = feeds.messages({ subject, scopes: ['messages:read'] }, { topics: [topic], since }, sink);
+    return { events, subscription };
+  };
+  const run = async (steps = 50) => {
+    for (let step = 0; step < steps; step++) {
+      await nextTurn();
+      cluster.transmit();
+    }
+  };
+  return { cluster, feeds, subscribe, run };
+}
+
+test('subscribers share one stream, and get the same objects', async (t) => {
+  const { cluster, feeds, subscribe, run } = start(t);
+  const [one, two, other] = [subscribe('rooms/1'), subscribe('rooms/*'), subscribe('other')];
+  await run();
+  cluster.publish({ topic: 'rooms/1' });
+  await run();
+  assert.deepEqual([cluster.streams, feeds.reads, one.events.length, other.events.length], [1, 0, 1, 0]);
+  assert.equal(one.events[0], two.events[0]);
+  assert.equal(other.subscription.token, cluster.tokenOfAnyNode(), 'skipped messages advance the token');
+});
+
+test('an old token needs no read if its topic has had no message since', async (t) => {
+  const { cluster, feeds, subscribe, run } = start(t);
+  const first = subscribe('quiet');
+  await run();
+  for (const topic of ['quiet', 'busy', 'busy']) cluster.publish({ topic });
+  await run();
+  subscribe('quiet', { since: first.events[0].token });
+  await run();
+  assert.deepEqual([feeds.reads, feeds.counts().live], [0, 2]);
+});
+
+test('subscribers that resume together share reads, of which only a few run at once', async (t) => {
+  const { cluster, feeds, subscribe, run } = start(t);
+  const since = cluster.tokenOfAnyNode();
+  cluster.publish({ topic: 't0' });
+  const all = Array.from({ length: 1_000 }, (_, i) => subscribe(`t${i % 10}`, { since, subject: `user ${i}` }));
+  let mostSyncs = 0;
+  for (let step = 0; step < 100; step++) {
+    await run(1);
+    mostSyncs = Math.max(mostSyncs, cluster.syncs);
+  }
+  assert.deepEqual([feeds.reads, mostSyncs, feeds.counts().live], [10, 4, 1_000]);
+  assert.equal(all.flatMap(({ events }) => events).length, 100);
+});
+
+test('a subject with many reads does not delay another one', async (t) => {
+  const { cluster, feeds, subscribe, run } = start(t);
+  cluster.publish({ topic: 'wanted' });
+  for (let i = 0; i < 200; i++) subscribe(`t${i}`, { since: 'AQAA', subject: 'eve' });
+  const { events } = subscribe('wanted', { since: 'AQAA' });
+  await run();
+  assert.equal(events.length, 1);
+  assert.ok(feeds.counts().behind > 100);
+});
+
+test('a slow subscriber gets about a MiB, and the rest after it resumes', async (t) => {
+  const { cluster, subscribe, run } = start(t);
+  for (let i = 0; i < 8; i++) cluster.publish({ topic: 't', body: 'x'.repeat(600_000) });
+  const { events, subscription } = subscribe('t', { since: 'AQAA', wantsMore: false });
+  for (const count of [2, 4, 6, 8]) {
+    await run();
+    assert.equal(events.length, count);
+    subscription.resume();
+  }
+});
+
+test('a token that is full of invented origins gets its messages', async (t) => {
+  const { cluster, subscribe, run } = start(t);
+  const invented = Array.from({ length: 1_024 }, (_, i) => [`a${i.toString(16).padStart(31, '0')}`, 1]);
+  const { events } = subscribe('t', { since: encodeToken(new Map(invented)) });
+  await run();
+  cluster.publish({ topic: 't' });
+  await run();
+  assert.equal(events.length, 1);
+});
+
+test('refuses subscriptions above the limit, with an invalid token, and after the stop', (t) => {
+  const { feeds, subscribe } = start(t, 1);
+  const { subscription } = subscribe('a');
+  assert.throws(() => subscribe('b'), { code: 'OVERLOADED' });
+  subscription.close();
+  assert.throws(() => subscribe('b', { since: 'garbage' }), { code: 'INVALID_CURSOR' });
+  subscribe('b');
+  feeds.stop();
+  assert.throws(() => subscribe('c'), { code: 'UNAVAILABLE' });
+});
