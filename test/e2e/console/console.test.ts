@@ -122,7 +122,9 @@ test('a message comes with its proof, which the browser checks', async () => {
 
 test('a queue shows why each message waits, and operators pause it and repeat dead letters', async () => {
   const client = connect({ url: cluster.gateway, token: cluster.tokens.operator });
-  for (const body of ['broken', 'busy', 'slow', 'open']) await client.publish('labels', body);
+  const headers = { size: 'small' };
+  await client.queue('labels').define({ filter: { headers } });
+  for (const body of ['broken', 'busy', 'slow', 'open']) await client.publish('labels', body, { headers });
   const stop = new AbortController();
   resources.defer(() => stop.abort());
   const started = Promise.withResolvers<void>();
@@ -146,6 +148,7 @@ test('a queue shows why each message waits, and operators pause it and repeat de
   await screen.page.getByText('its worker').waitFor();
   await screen.page.getByText('the next worker').waitFor();
   await screen.page.getByText('no ⟨U+202E⟩printer').waitFor();
+  await screen.page.getByText('header size = small').waitFor();
   await screen.picture('queue');
   await screen.page.emulateMedia({ colorScheme: 'dark' });
   await screen.picture('queue-dark');
