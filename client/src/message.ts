@@ -197,8 +197,10 @@ function parsedBody(body: string, contentType: string): unknown {
   }
 }
 
-/** 128 random bits in hex. React Native has no `crypto` by itself: there, `Math.random` has to do for telling messages apart. */
+/** At least 122 random bits, in hex. React Native has no `crypto` by itself: there, `Math.random` has to do for telling messages apart. */
 export function randomKey(): string {
+  // Ten times as fast as the rest. Pages that were not loaded over HTTPS lack it.
+  if (globalThis.crypto?.randomUUID !== undefined) return crypto.randomUUID().replaceAll('-', '');
   const bytes = new Uint8Array(16);
   if (globalThis.crypto === undefined) for (let i = 0; i < bytes.length; i++) bytes[i] = Math.random() * 256;
   else globalThis.crypto.getRandomValues(bytes);
