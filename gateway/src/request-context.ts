@@ -6,7 +6,6 @@ import type { Identity } from '@grapevine/shared/identity/identity.ts';
 import type { ApiKey } from './auth/credentials.ts';
 import type { Credential, StreamWatch, WatchedStream } from './auth/stream-watch.ts';
 import type { CacheVerdict } from './cache/cache-status.ts';
-import type { LoadLimits } from './limits/load-limits.ts';
 import type { Route } from './routes/route.ts';
 import type { UpstreamResponse } from './upstreams/upstream-response.ts';
 
@@ -34,7 +33,7 @@ export class RequestContext {
   /** The API key that proved `identity`, if there was one. */
   apiKey: ApiKey | undefined = undefined;
   /** The limits that have admitted the request, and whether they count it as a stream. */
-  load: LoadLimits | undefined = undefined;
+  load: { countAsStream(context: RequestContext): void } | undefined = undefined;
   countsAsStream = false;
   /** Largest body that this request may have. */
   maxBodyBytes = 0;
