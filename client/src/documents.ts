@@ -34,7 +34,7 @@ export const documents = {
   placedPage: `query (${pageVariables}) { messages(${pageArguments}) { ${pageOf(placedFields)} } }`,
   /** The argument `filter` adds to the cost of a query, even without a value. */
   filteredPage: `query (${pageVariables}, $filter: MessageFilter) {
-  messages(${pageArguments}, filter: $filter) { ${pageOf(messageFields)} } }`,
+  messages(${pageArguments}, filter: $filter) { ${pageOf(placedFields)} } }`,
 
   count: `query ($topic: String!, $after: String, $since: String, $consistencyToken: String) {
   messageCount(topic: $topic, after: $after, since: $since, consistencyToken: $consistencyToken) { count exact } }`,

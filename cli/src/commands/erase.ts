@@ -1,3 +1,4 @@
+import { documents } from '@grapevine/client/documents.ts';
 import { hashSchema, tokenSchema } from '@grapevine/shared/contracts/identifiers.ts';
 import { jobAuthorHeader } from '@grapevine/shared/contracts/queue-headers.ts';
 import { type Command, InvalidArgumentError } from 'commander';
@@ -16,7 +17,6 @@ interface EraseOptions extends TargetOptions {
   readonly json?: boolean;
 }
 
-const mutation = 'mutation ($id: ID!) { eraseMessage(id: $id) { consistencyToken } }';
 const erasedSchema = z.object({ eraseMessage: z.object({ consistencyToken: tokenSchema }) });
 const syncSchema = z.object({
   items: z.array(
@@ -57,7 +57,7 @@ Examples:
     if (!yes && all.length > 0) {
       await requireConsent(context, `erase ${what}`, `Erase ${what} on all nodes for good?`);
     }
-    for (const id of all) await client.graphql(erasedSchema, mutation, { id });
+    for (const id of all) await client.graphql(erasedSchema, documents.erase, { id });
     context.stdout.write(json ? `${printableJson({ erased: all })}\n` : `Erased ${what}.\n`);
   });
 }

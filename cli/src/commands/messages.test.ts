@@ -38,6 +38,14 @@ test('--newest-per-key prints the state with its keys', async () => {
   assert.deepEqual(sent?.variables, { topic: 'orders', newestPerKey: true, last: 5 });
 });
 
+test('--key prints the history of a key', async () => {
+  await using gateway = await fakeGateway((_request, response) => sendJson(response, 200, page([], null)));
+  assert.equal((await runCommand(['messages', 'orders', '--key', 'order-17', ...gateway.target])).code, 0);
+  const sent = gateway.requests[0]?.body as { query: string; variables: object } | undefined;
+  assert.match(String(sent?.query), /filter: \$filter.* origin seq /s);
+  assert.deepEqual(sent?.variables, { topic: 'orders', filter: { key: 'order-17' }, first: 100 });
+});
+
 test('a message cannot pass for another one or control the terminal, also with --json', async () => {
   const forged = 'hi \u009b\u202e\u2028\n2026-01-01T00:00:00.000Z bob  approved';
   await using gateway = await fakeGateway((_request, response) =>

@@ -12,6 +12,7 @@ import { wholeNumber } from '../terminal/whole-number.ts';
 
 interface MessagesOptions extends TargetOptions {
   readonly last?: number;
+  readonly key?: string;
   readonly newestPerKey?: boolean;
   readonly json?: boolean;
 }
@@ -37,6 +38,7 @@ export function addMessages(program: Command, context: Context): void {
     .description('Print the messages of a topic, oldest first.')
     .argument('<topic>')
     .option('--last <count>', 'only the newest ones', wholeNumber(1, limits.pageSize))
+    .option('--key <key>', 'only those with this key: its history')
     .option('--newest-per-key', 'only the newest message of each key: the current state of the topic')
     .option('--json', 'print one JSON object per line')
     .addHelpText(
@@ -45,19 +47,21 @@ export function addMessages(program: Command, context: Context): void {
 Examples:
   grapevine messages hello --last 10
   grapevine messages orders/eu --newest-per-key
-  grapevine messages orders/eu --newest-per-key --json | jq 'select(.key == "order-17") | .body'`,
+  grapevine messages orders/eu --key order-17 --json | jq .body`,
     );
   addTargetOptions(command);
   command.action(async (topic: string, options: MessagesOptions) => {
     requireTopicName(topic);
     const client = await gatewayFor(context, options);
-    const { last, newestPerKey } = options;
+    const { last, key, newestPerKey } = options;
+    const filter = key === undefined ? undefined : { key };
+    const document = filter === undefined ? documents.placedPage : documents.filteredPage;
     using stop = stopSignal(context.host);
     let position: { readonly after?: string | null; readonly consistencyToken?: string } = {};
     while (!stop.aborted) {
       const bounds = last === undefined ? { first: limits.pageSize } : { last };
-      const variables = { topic, newestPerKey, ...bounds, ...position };
-      const { messages } = await client.graphql(pageSchema, documents.placedPage, variables);
+      const variables = { topic, filter, newestPerKey, ...bounds, ...position };
+      const { messages } = await client.graphql(pageSchema, document, variables);
       const { edges, pageInfo, consistencyToken } = messages;
       for (const { node } of edges) print(context, node, options);
       if (last !== undefined || !pageInfo.hasNextPage) return;

@@ -1,3 +1,4 @@
+import { documents } from '@grapevine/client/documents.ts';
 import { hashSchema } from '@grapevine/shared/contracts/identifiers.ts';
 import type { Step } from '@grapevine/shared/verifier/refused.ts';
 import { verifyMessageProof } from '@grapevine/shared/verifier/verify-message.ts';
@@ -14,13 +15,6 @@ import { printableJson, printableLine } from '../terminal/printable.ts';
 interface VerifyOptions extends TargetOptions {
   readonly json?: boolean;
 }
-
-const query = `query ($id: ID!) {
-  inclusionProof(id: $id) {
-    id origin seq treeSize path entry
-    head { origin size root hlc publicKey signature }
-  }
-}`;
 
 /** The proof stays `unknown` here, because the verifier checks it completely. */
 const responseSchema = z.object({ inclusionProof: z.unknown() });
@@ -60,7 +54,7 @@ Example:
       throw new CommandError(`${text} is not a message id; expected 64 hexadecimal digits.`, exitCodes.usage);
     }
     const client = await gatewayFor(context, options);
-    const { inclusionProof } = await client.graphql(responseSchema, query, { id });
+    const { inclusionProof } = await client.graphql(responseSchema, documents.proof, { id });
     if (inclusionProof === null) throw new CommandError(`none of the replicas that responded has a message ${id}.`);
     const result = checkProof(inclusionProof, id);
     context.stdout.write(options.json === true ? `${printableJson(jsonOf(result))}\n` : describe(result, context));

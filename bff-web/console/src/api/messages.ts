@@ -1,4 +1,4 @@
-import { type MessageData, messageFields } from '@grapevine/client/message.ts';
+import type { MessageData } from '@grapevine/client/message.ts';
 import { z } from 'zod';
 
 export interface Message extends MessageData {
@@ -7,8 +7,6 @@ export interface Message extends MessageData {
 }
 /** The library declares the fields of a message, and GraphQL guarantees their types. */
 const messageSchema = z.custom<Message>((value) => typeof value === 'object' && value !== null);
-
-const fields = `${messageFields} origin seq`;
 
 const topicSchema = z.object({ name: z.string(), count: z.number(), lastMessageAt: z.string() });
 export type Topic = z.infer<typeof topicSchema>;
@@ -26,17 +24,8 @@ export const topicsQuery = `query Topics($after: String) { topics(first: 100, af
 export const pageSchema = z.object({
   messages: z.object({ edges: z.array(z.object({ node: messageSchema })) }),
 });
-export const pageQuery = `query Page($topic: String!, $last: Int!) { messages(topic: $topic, last: $last) {
-  edges { node { ${fields} } }
-} }`;
 
-export const eraseSchema = z.object({ eraseMessage: z.object({ id: z.string() }) });
-export const eraseMutation = 'mutation Erase($id: ID!) { eraseMessage(id: $id) { id } }';
-
-export const addedSchema = z.object({ messageAdded: z.object({ message: messageSchema }) });
-export const addedSubscription = `subscription Added($topic: String!) { messageAdded(topic: $topic) {
-  message { ${fields} }
-} }`;
+export const addedSchema = z.object({ event: z.object({ message: messageSchema }) });
 
 export const seenSchema = z.object({
   messageSeen: z.object({ node: z.string(), id: z.string().nullable(), atMs: z.number() }),
@@ -51,10 +40,6 @@ export const publishMutation = `mutation Publish($topic: String!, $body: String!
 }`;
 
 export const headFields = 'origin size root hlc publicKey signature';
-/** The proof is not decoded here, because the verifier validates it completely. */
 export const messageAnswerSchema = z.object({ message: messageSchema.nullable() });
-export const messageQuery = `query Message($id: ID!) { message(id: $id) { ${fields} } }`;
+/** The proof is not decoded here, because the verifier validates it completely. */
 export const proofAnswerSchema = z.object({ inclusionProof: z.unknown() });
-export const proofQuery = `query Proof($id: ID!) { inclusionProof(id: $id) {
-  id origin seq treeSize path entry head { ${headFields} }
-} }`;

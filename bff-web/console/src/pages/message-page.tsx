@@ -1,6 +1,7 @@
+import { documents } from '@grapevine/client/documents.ts';
 import { verifyMessageProof } from '@grapevine/shared/verifier/verify-message.ts';
 import { useMemo, useState } from 'preact/hooks';
-import { messageAnswerSchema, messageQuery, proofAnswerSchema, proofQuery } from '../api/messages.ts';
+import { messageAnswerSchema, proofAnswerSchema } from '../api/messages.ts';
 import { useQuery } from '../api/use-query.ts';
 import { count, dateAndTime, printable } from '../format.ts';
 import { EraseDialog } from '../parts/erase-dialog.tsx';
@@ -15,8 +16,8 @@ const shownCharacters = 20_000;
 
 /** Shows a message, and verifies the proof that it is in its origin's signed log. */
 export function MessagePage({ id }: { readonly id: string }) {
-  const { data, problem } = useQuery(messageAnswerSchema, messageQuery, { id });
-  const proof = useQuery(proofAnswerSchema, proofQuery, { id });
+  const { data, problem } = useQuery(messageAnswerSchema, documents.placedMessage, { id });
+  const proof = useQuery(proofAnswerSchema, documents.proof, { id });
   const document = proof.data?.inclusionProof;
   const outcome = useMemo(() => (document == null ? undefined : verifyMessageProof(document)), [document]);
   const [erasing, setErasing] = useState(false);

@@ -1,6 +1,7 @@
+import { documents } from '@grapevine/client/documents.ts';
 import { useCallback, useState } from 'preact/hooks';
 import type { Cluster } from '../api/cluster.ts';
-import { addedSchema, addedSubscription, type Message, pageQuery, pageSchema } from '../api/messages.ts';
+import { addedSchema, type Message, pageSchema } from '../api/messages.ts';
 import { useQuery } from '../api/use-query.ts';
 import { useSubscription } from '../api/use-subscription.ts';
 import { printable } from '../format.ts';
@@ -18,14 +19,19 @@ const shownMessages = 50;
 
 /** Shows the newest messages of a topic as they arrive. */
 export function TopicPage({ name, cluster }: TopicPageProps) {
-  const { data, problem } = useQuery(pageSchema, pageQuery, { topic: name, last: shownMessages });
+  const { data, problem } = useQuery(pageSchema, documents.placedPage, { topic: name, last: shownMessages });
   const [added, setAdded] = useState<readonly Message[]>([]);
   const take = useCallback(
-    ({ messageAdded }: { readonly messageAdded: { readonly message: Message } }) =>
-      setAdded((before) => [messageAdded.message, ...before].slice(0, shownMessages)),
+    ({ event }: { readonly event: { readonly message: Message } }) =>
+      setAdded((before) => [event.message, ...before].slice(0, shownMessages)),
     [],
   );
-  const { connection, problem: refusal } = useSubscription(addedSchema, addedSubscription, { topic: name }, take);
+  const { connection, problem: refusal } = useSubscription(
+    addedSchema,
+    documents.placedMessageAdded,
+    { topic: name },
+    take,
+  );
   const page = data?.messages.edges.map(({ node }) => node).reverse() ?? [];
   const known = new Set(added.map(({ id }) => id));
   const messages = [...added, ...page.filter(({ id }) => !known.has(id))].slice(0, shownMessages);

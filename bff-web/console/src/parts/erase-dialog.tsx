@@ -1,5 +1,6 @@
+import { documents } from '@grapevine/client/documents.ts';
+import { z } from 'zod';
 import { ask } from '../api/graphql.ts';
-import { eraseMutation, eraseSchema } from '../api/messages.ts';
 import { ConfirmDialog } from './confirm-dialog.tsx';
 
 interface EraseDialogProps {
@@ -10,7 +11,7 @@ interface EraseDialogProps {
 
 /** Asks for confirmation, and erases a message on all nodes. */
 export function EraseDialog({ id, onClose }: EraseDialogProps) {
-  const erase = async (): Promise<void> => void (await ask(eraseSchema, eraseMutation, { id }));
+  const erase = async (): Promise<void> => void (await ask(z.unknown(), documents.erase, { id }));
   return (
     <ConfirmDialog
       title="Erase this message?"

@@ -1,6 +1,7 @@
+import { documents } from '@grapevine/client/documents.ts';
 import { useState } from 'preact/hooks';
 import type { Fork, ForkSide, OriginComparison } from '../api/comparison.ts';
-import { messageAnswerSchema, messageQuery } from '../api/messages.ts';
+import { messageAnswerSchema } from '../api/messages.ts';
 import { useQuery } from '../api/use-query.ts';
 import { count, dateAndTime, printable } from '../format.ts';
 import { Problem } from '../parts/problem.tsx';
@@ -127,7 +128,7 @@ function Side({ node, other, id, size, side, onKeep }: SideProps) {
 }
 
 function Entry({ id }: { readonly id: string }) {
-  const { data, problem } = useQuery(messageAnswerSchema, messageQuery, { id });
+  const { data, problem } = useQuery(messageAnswerSchema, documents.placedMessage, { id });
   const message = data?.message;
   return (
     <>
