@@ -1,6 +1,7 @@
 /** The JavaScript examples of docs/clients.md, run as they are printed. */
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import process from 'node:process';
@@ -64,6 +65,17 @@ test('the client library publishes, and shows what others publish', async () => 
     return run.printed.includes('from somebody else');
   });
   assert.equal(run.child.exitCode, null);
+});
+
+test('the examples of pages, binary bodies and counts show what their comments say', async () => {
+  const chosen = examples.filter((code) => /grapevine\.(message|count)\(/.test(code));
+  const expected = [...chosen.join('').matchAll(/^show\(.*\/\/ (.*)$/gm)].map(([, comment]) => comment);
+  assert.equal(expected.length, 4);
+  const connecting = `import { connect } from '@grapevine/client/connect.ts';
+    const grapevine = connect({ url: GATEWAY, token: TOKEN });`;
+  const run = await start([connecting, ...chosen.map((code) => `{ ${code} }`)].join('\n'));
+  await once(run.child, 'close');
+  assert.deepEqual(run.printed.trimEnd().split('\n'), expected);
 });
 
 test('the subscription example shows messages, also after the connection was lost', async () => {

@@ -12,7 +12,6 @@ import {
   connect,
   type Grapevine,
   GrapevineError,
-  type OutboxStorage,
   type PageOptions,
   type RefusedMessage,
   type TokenSource,
@@ -25,6 +24,7 @@ import { root } from '../../runner/test-files.ts';
 import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
 import { grapevine as grapevineCommand } from '../command.ts';
 import { openStreams } from '../subscriptions/kill-serving-nodes.ts';
+import { memoryStorage } from './memory-storage.ts';
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
@@ -34,17 +34,6 @@ before(async () => {
   const { path: dataDir } = resources.use(await temporaryFolder());
   cluster = resources.adopt(await startCluster({ dataDir }), stopCluster);
 });
-
-/** As React Native's AsyncStorage. */
-function memoryStorage(): OutboxStorage {
-  const items = new Map<string, string>();
-  return {
-    getItem: async (key) => items.get(key) ?? null,
-    setItem: async (key, value) => void items.set(key, value),
-    removeItem: async (key) => void items.delete(key),
-    getAllKeys: async () => [...items.keys()],
-  };
-}
 
 function client(
   url = cluster.gateway,
