@@ -186,6 +186,17 @@ export function describeLogStore(name: string, open: () => Promise<StoreUnderTes
       );
     });
 
+    withStore('the reader of a quiet topic gets past any number of other messages at once', async ({ log, views }) => {
+      const writer = new OriginLog('a');
+      const busy = Array.from({ length: 256 }, () => ({ topic: 'busy' }));
+      await log.commit([
+        writer.segment([{ topic: 'quiet' }]),
+        ...Array.from({ length: 10 }, () => writer.segment(busy)),
+      ]);
+      const { items, vector, more } = views.since(new Map(), new Set(['quiet']), 9);
+      assert.deepEqual([items.length, vector, more], [1, views.vector(), false]);
+    });
+
     withStore(
       'reports the topics that a commit changed, including one whose last message became hidden',
       async ({ log, views }) => {

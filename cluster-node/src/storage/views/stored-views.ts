@@ -185,7 +185,7 @@ export class StoredViews implements Views {
   since(
     ...[since, topics, limit, access = everyTopic, isWanted]: Parameters<Views['since']>
   ): ReturnType<Views['since']> {
-    return this.#after(since, limit, topics.size, (segment) => {
+    return this.#after(since, limit, topics, (segment) => {
       const visible = this.#visibleIn(segment, topics, access);
       if (isWanted === undefined) return visible;
       return visible.filter((seq) => {
@@ -201,11 +201,11 @@ export class StoredViews implements Views {
     return this.since(since, topics, limit, access, isWantedState);
   }
 
-  /** The entries after `since` that `wantedIn` selects by their sequence numbers. Selecting from a segment costs `cost` entries or more. */
+  /** The entries after `since` that `wantedIn` selects by their sequence numbers. They are all in `topics`, unless that is empty. */
   #after(
     since: Vector,
     limit: number,
-    cost: number,
+    topics: ReadonlySet<string>,
     wantedIn: (segment: Segment) => readonly number[],
   ): { items: StoredEntry[]; vector: Vector; more: boolean } {
     // Readers who have read all closed logs are the rule, and their reads should not depend on how many there are.
@@ -214,6 +214,8 @@ export class StoredViews implements Views {
     const readTo = this.#readTo(vector, short !== undefined);
     const items: StoredEntry[] = [];
     let budget = maxScanned;
+    // Erasures count too, because `erasures` searches whatever is skipped here.
+    const newest = topics.size === 0 ? undefined : this.#newestClock([...topics, erasuresTopic]);
     const heads = short === undefined ? this.#closedLogs.inOrder(this.#heads.all()) : this.#heads.open();
     for (const head of heads) {
       const { origin } = head;
@@ -222,11 +224,16 @@ export class StoredViews implements Views {
       const start = seq < head.size ? this.#segments.startOf(origin, seq) : undefined;
       let segment = start === undefined ? undefined : this.#segments.segment(origin, start);
       while (segment !== undefined && items.length < limit && budget > 0) {
+        // Clock values increase within a log, so the reader of a quiet topic need not search the rest of it.
+        if (newest !== undefined && segmentFirstHlc(segment) > newest) {
+          seq = head.size;
+          break;
+        }
         const { firstSeq } = segment;
         const wanted = wantedIn(segment).filter((place) => place >= seq);
         const taken = wanted.slice(0, limit - items.length);
         items.push(...taken.flatMap((place) => this.readable(origin, firstSeq, place) ?? []));
-        budget -= Math.max(segment.records.length, cost);
+        budget -= Math.max(segment.records.length, topics.size);
         seq = wanted[taken.length] ?? segment.head.size;
         // The next segment starts at `seq` only if this one has been read to its end.
         segment = seq === segment.head.size && seq < head.size ? this.#segments.segment(origin, seq) : undefined;
@@ -235,6 +242,15 @@ export class StoredViews implements Views {
     }
     const more = heads.some(({ origin, size }) => readTo(origin) < size);
     return { items, vector: short ?? this.#closedLogs.summarise(vector), more };
+  }
+
+  /** The clock value of the newest visible message in any of `topics`; 0 if there is none. */
+  #newestClock(topics: readonly string[]): bigint {
+    return topics.reduce((newest, name) => {
+      const record = this.#reader.get('topics', topicKey(name));
+      const { lastHlc } = record === undefined ? emptyTopic : decodeTopicRecord(name, record);
+      return lastHlc > newest ? lastHlc : newest;
+    }, 0n);
   }
 
   /** Returns a function that returns how many entries of a log `vector` covers. `isShort`: whether it is from `withNewest`. */
@@ -248,10 +264,11 @@ export class StoredViews implements Views {
     const [read, reached] = [this.#closedLogs.withNewest(since), this.#closedLogs.withNewest(until)];
     const isShort = read !== undefined && reached !== undefined;
     const readTo = this.#readTo(isShort ? read : this.expand(since), isShort);
+    const newest = this.#newestClock([erasuresTopic]);
     for (const [origin, end] of isShort ? reached : this.expand(until)) {
       let seq = readTo(origin);
       let segment = seq < end ? segmentAt(this.#reader, origin, seq) : undefined;
-      while (segment !== undefined) {
+      while (segment !== undefined && segmentFirstHlc(segment) <= newest) {
         const { firstSeq, head } = segment;
         const records = this.#postedIn(segment, erasuresTopic).filter((place) => place >= seq && place < end);
         for (const record of records) {
