@@ -10,6 +10,8 @@ export interface CallOptions {
   readonly headers?: Readonly<Record<string, string>>;
   /** Called before each attempt. Returns headers for this one only, and a function that is called if it fails. */
   readonly beginAttempt?: () => { readonly headers: Readonly<Record<string, string>>; failed(error: unknown): void };
+  /** Milliseconds that the node may wait before it responds, if the operation does not say so. */
+  readonly waitsMs?: number;
   /** Calls only the node with this name. */
   readonly node?: string | undefined;
   /** Base URLs of nodes to skip. */

@@ -24,7 +24,7 @@ export async function killServingNodes(cluster: Cluster, kills: number): Promise
   const topic = 'kills';
   const client = new WebClient(cluster.gateway, cluster.tokens.web);
   const subscribers = [new Subscriber(eventsOf(cluster), topic), new Subscriber(webSocketOf(cluster), topic)];
-  await until('both subscriptions are open', async () => (await openStreams(cluster)) === 2);
+  await until('both subscriptions are open', async () => (await liveSubscribers(cluster)) === 2);
   const done = new AbortController();
   const publishers = ['a', 'b'].map((name) => new Publisher({ name, client, topic, acks: 1, keyed: false }));
   const publishing = publishers.map((publisher) => publisher.run(done.signal));
@@ -76,8 +76,15 @@ export async function openStreams(cluster: Cluster): Promise<number> {
   return streams.reduce<number>((sum, open) => sum + (open ?? 0), 0);
 }
 
-/** A node that serves a subscription. If there are several, the choice varies. */
-async function servingNode(cluster: Cluster, turn: number): Promise<string | undefined> {
+/** The number of subscribers that get their events from the feed of bff-web. */
+export async function liveSubscribers(cluster: Cluster): Promise<number> {
+  const { http } = await cluster.process('bff-web');
+  const text = await (await fetch(`${http}/metrics`)).text();
+  return Number(/^grapevine_feed_subscribers\{state="live"[^}]*\} (\d+)/m.exec(text)?.[1]);
+}
+
+/** A node that serves a feed. If there are several, the choice varies. */
+export async function servingNode(cluster: Cluster, turn: number): Promise<string | undefined> {
   const streams = await Promise.all(cluster.nodes.map(({ http }) => streamsAt(http)));
   const serving = cluster.nodes.filter((_node, i) => (streams[i] ?? 0) > 0);
   return serving[turn % Math.max(1, serving.length)]?.name;
@@ -93,7 +100,7 @@ const pageQuery = `query ($topic: String!, $after: String) { messages(topic: $to
   edges { node { id } } pageInfo { hasNextPage endCursor }
 } }`;
 
-async function idsIn(client: WebClient, topic: string): Promise<ReadonlySet<string>> {
+export async function idsIn(client: WebClient, topic: string): Promise<ReadonlySet<string>> {
   const ids = new Set<string>();
   for (let after: string | null = null; ; ) {
     const { messages }: z.infer<typeof pageSchema> = await client.query(pageSchema, pageQuery, { topic, after });

@@ -1,5 +1,6 @@
 /** Subscribers with the clients that web applications use, set up as their guides recommend. */
 import assert from 'node:assert/strict';
+import { setTimeout as delay } from 'node:timers/promises';
 import { createClient as createSseClient } from 'graphql-sse';
 import { createClient as createWsClient } from 'graphql-ws';
 import { WebSocket } from 'ws';
@@ -16,6 +17,9 @@ const resultSchema = z.object({
     }),
   }),
 });
+
+/** Milliseconds after a lost connection, so that the attempts stay below the gateway's rate limits. */
+const retryMs = 500;
 
 interface Access {
   readonly gateway: string;
@@ -66,14 +70,18 @@ export class Subscriber {
   readonly name: string;
   readonly received: { readonly id: string; readonly origin: string; readonly seq: number }[] = [];
   resumed = 0;
-  readonly #transport: Transport;
+  #transport: Transport;
+  readonly #pauseMs: number;
   readonly #topic: string;
   readonly #running: Promise<void>;
   #since: string | undefined;
   #results: Results | undefined;
   #stopped = false;
 
-  constructor(transport: Transport, topic: string) {
+  /** `pauseMs`: the time that it takes for each message. */
+  constructor(transport: Transport, topic: string, { since, pauseMs = 0 }: { since?: string; pauseMs?: number } = {}) {
+    this.#since = since;
+    this.#pauseMs = pauseMs;
     this.name = transport.name;
     this.#transport = transport;
     this.#topic = topic;
@@ -92,6 +100,14 @@ export class Subscriber {
     await this.#results?.return?.();
   }
 
+  /** Continues over another connection. Nothing that it receives afterwards comes from the old one. */
+  async moveTo(transport: Transport): Promise<void> {
+    const old = this.#transport;
+    this.#transport = transport;
+    await this.comeBack();
+    old.dispose();
+  }
+
   /** Throws unless exactly the messages `ids` arrived, each once, and in order per origin. */
   check(ids: ReadonlySet<string>): void {
     const received = this.received.map(({ id }) => id);
@@ -106,16 +122,20 @@ export class Subscriber {
 
   async #run(): Promise<void> {
     while (!this.#stopped) {
-      this.#results = this.#transport.subscribe({ topic: this.#topic, since: this.#since });
+      const transport = this.#transport;
+      this.#results = transport.subscribe({ topic: this.#topic, since: this.#since });
       try {
         for await (const result of this.#results) {
+          if (transport !== this.#transport) break;
           const { message, consistencyToken } = resultSchema.parse(result).data.messageAdded;
           this.received.push(message);
           this.#since = consistencyToken;
+          if (this.#pauseMs > 0) await delay(this.#pauseMs);
         }
       } catch (error) {
         // A lost connection is expected; any other error is a defect.
         if (error instanceof z.ZodError) throw error;
+        await delay(retryMs);
       }
       if (!this.#stopped) this.resumed++;
     }

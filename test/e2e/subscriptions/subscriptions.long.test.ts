@@ -5,7 +5,8 @@ import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
 import { WebClient } from '../clients.ts';
 import { type Cluster, startCluster } from '../cluster.ts';
-import { killServingNodes, openStreams } from './kill-serving-nodes.ts';
+import { killUnderCrowd } from './crowd.ts';
+import { killServingNodes, liveSubscribers, openStreams } from './kill-serving-nodes.ts';
 import { eventsOf, Subscriber, webSocketOf } from './subscribers.ts';
 
 let folder: Awaited<ReturnType<typeof temporaryFolder>>;
@@ -25,7 +26,7 @@ test("a returning client resumes from its last token, and a leaving client's str
   const client = new WebClient(cluster.gateway, cluster.tokens.web);
   for (const open of transports) {
     const subscriber = new Subscriber(open(cluster), `drops/${open.name}`);
-    await until('the subscription is open', async () => (await openStreams(cluster)) === 1);
+    await until('the subscription is open', async () => (await liveSubscribers(cluster)) === 1);
     const ids = new Set<string>();
     for (let i = 0; i < 30; i++) {
       const { id } = await client.publish({ topic: `drops/${open.name}`, body: `m${i}` });
@@ -56,4 +57,8 @@ test('a WebSocket needs a token', async () => {
 test('clients miss nothing when the node that serves their subscription is killed', async () => {
   const { resumed } = await killServingNodes(cluster, 3);
   assert.deepEqual(resumed, { 'graphql-sse': 0, 'graphql-ws': 0 });
+});
+
+test('subscribers that join late, read slowly and lose permissions get exactly their messages while nodes and the BFF are killed', async () => {
+  await killUnderCrowd(cluster, 4);
 });

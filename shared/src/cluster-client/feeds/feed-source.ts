@@ -1,4 +1,4 @@
-import type { SyncResponse } from '../../contracts/node-api.ts';
+import { type SyncResponse, stateWaitMs } from '../../contracts/node-api.ts';
 import type { RequestOf } from '../../contracts/operations.ts';
 import { GrapevineError } from '../../errors/grapevine-error.ts';
 import type { Identity } from '../../identity/identity.ts';
@@ -32,7 +32,8 @@ export function clusterSource(calls: ClusterCalls): FeedSource {
       const deadline = calls.clock.monotonicMs() + calls.requestTimeoutMs;
       for (let round = 0; ; round++) {
         try {
-          return foundIn((await calls.call({ identity: reader }, 'sync', request)).body);
+          // A node waits for entries that the token covers and that it lacks. If they are lost, that must not count as a timeout.
+          return foundIn((await calls.call({ identity: reader }, 'sync', request, { waitsMs: stateWaitMs })).body);
         } catch (error) {
           const pauseMs = jitteredBackoffMs(reconnects, round, calls.random);
           if (!isTemporary(error) || signal.aborted || calls.clock.monotonicMs() + pauseMs > deadline) throw error;

@@ -162,5 +162,5 @@ async function run(seed) {
 }
 
 test('subscribers that join late, read slowly, move and lose permissions while nodes fail get their events once, and no others', async () => {
-  for (let seed = 1; seed <= Number(process.env.SEEDS ?? 60); seed++) await run(seed);
+  for (let seed = 1; seed <= 60; seed++) await run(seed);
 });

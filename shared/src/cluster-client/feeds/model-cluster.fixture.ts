@@ -127,7 +127,9 @@ export class ModelCluster implements FeedSource {
       if (able.length === 0) throw new GrapevineError('NOT_YET', 'No node has what the token covers.');
       const access = topicAccess(identity, 'messages:read');
       const { entries, token, more } = this.#read(this.#any(able), since, limit, newestPerKey);
-      const found = entries.filter(({ topic }) => access.allows(topic) && (topics.length === 0 || topics.includes(topic)));
+      const found = entries.filter(
+        ({ topic }) => access.allows(topic) && (topics.length === 0 || topics.includes(topic)),
+      );
       await this.#transmission();
       const [items = [], erased] = ['message', 'erasure'].map((kind) => found.filter((one) => one.kind === kind));
       return { items, erased, token, more };
@@ -170,7 +172,9 @@ export class ModelCluster implements FeedSource {
   async #ableToContinue(token: string, isState: boolean): Promise<ModelNode[]> {
     for (;;) {
       const vector = this.expand(token);
-      const needed = this.entries.filter((one) => isState && one.seq < (vector.get(one.origin) ?? 0) && this.survives(one));
+      const needed = this.entries.filter(
+        (one) => isState && one.seq < (vector.get(one.origin) ?? 0) && this.survives(one),
+      );
       const able = this.#nodes
         .filter(({ hasClosing }) => hasClosing || !decodeToken(token).has(closing))
         .filter(({ sizes }) => needed.every(({ origin, seq }) => seq < (sizes.get(origin) ?? 0)));
@@ -187,7 +191,8 @@ export class ModelCluster implements FeedSource {
     const page = unread.slice(0, Math.min(limit, 1 + this.#random.below(30)));
     for (const { origin, seq } of page) vector.set(origin, seq + 1);
     const isNewest = ({ topic, key, hlc }: ModelEntry): boolean =>
-      key !== null && !held.some((one) => one.kind === 'message' && one.topic === topic && one.key === key && one.hlc > hlc);
+      key !== null &&
+      !held.some((one) => one.kind === 'message' && one.topic === topic && one.key === key && one.hlc > hlc);
     const entries = page.filter((one) => !newestPerKey || one.kind !== 'message' || isNewest(one));
     return { entries, token: this.#tokenAt(node, vector), more: page.length < unread.length };
   }
