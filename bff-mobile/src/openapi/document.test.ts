@@ -28,7 +28,7 @@ function requestFor({ method, path, query, body }: Endpoint, more: RequestInit =
     .replace('{group}', 'described')
     .replace('{session}', 'phone')
     .replace('{id}', method === 'delete' ? erasedId : id);
-  const search = query?.shape['limit'] === undefined ? '' : '?limit=5';
+  const search = query?.shape['limit'] ? '?limit=5' : query?.shape['wait'] ? '?wait=0' : '';
   return [
     address + search,
     { ...(body === undefined ? {} : post(body.example)), method: method.toUpperCase(), ...more },

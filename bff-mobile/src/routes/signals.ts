@@ -40,7 +40,7 @@ export const signalEndpoints = [
     description: 'Responds with the next signals of the topic. The client misses those between two requests.',
     scope: operations.readPage.scope,
     query: z.strictObject({
-      wait: wholeNumber(0, maxWaitSeconds).default(1).describe('Seconds after which the response is empty.'),
+      wait: wholeNumber(0, maxWaitSeconds).describe('Seconds after which the response is empty.'),
     }),
     responses: content('The signals.', { name: 'Signals', of: signalsSchema }),
     errors: ['INVALID_TOPIC'],

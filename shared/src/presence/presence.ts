@@ -49,6 +49,8 @@ export class Presence {
   readonly #metrics: PresenceMetrics;
   /** The claims of `checkIn` and `checkOut`, by member and topic. */
   readonly #timed = new Map<string, { readonly entry: Added; readonly expiry: Timer }>();
+  /** Lists that readers have got, by their first signal. */
+  readonly #lists = new WeakMap<Signal, readonly Signal[]>();
 
   constructor({ relays, clock, random, registry, config }: PresenceParts) {
     const ports = { relays, clock, source: random.bytes(12).toHex() };
@@ -81,11 +83,11 @@ export class Presence {
     const { signals: counter } = this.#metrics;
     const waiting: Signal[] = [];
     let hasBegun = false;
-    const take = (): Signal[] | undefined => {
+    const take = (): readonly Signal[] | undefined => {
       if (hasBegun && waiting.length === 0) return undefined;
       hasBegun = true;
       counter.inc({ outcome: 'received' }, waiting.length);
-      return waiting.splice(0);
+      return this.#shared(waiting.splice(0));
     };
     const watcher: Watcher = {
       onSignal(signal) {
@@ -175,6 +177,14 @@ export class Presence {
       if (!this.#watched.has(topic)) this.#quotas.requireRoomForTopic(this.#watched.size);
       return await this.#watched.open(topic);
     });
+  }
+
+  /** Returns the same list to all readers that get the same signals, so that an API can encode it once. */
+  #shared(signals: readonly Signal[]): readonly Signal[] {
+    const [first] = signals;
+    if (first === undefined) return signals;
+    const known = this.#lists.getOrInsert(first, signals);
+    return known.length === signals.length ? known : signals;
   }
 
   async #claimOf({ identity }: Caller, request: Omit<JoinRequest, 'state'>, state: string | null): Promise<Claim> {

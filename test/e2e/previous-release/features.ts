@@ -86,6 +86,17 @@ export async function useLibrary(grapevine: Grapevine, topic: string): Promise<v
   assert.partialDeepStrictEqual(await grapevine.proof(ids[0] ?? ''), { id: ids[0] });
 }
 
+/** Needs a new bff-web and at least one new node. */
+export async function usePresence(grapevine: Grapevine, topic: string): Promise<void> {
+  const presence = await grapevine.presence(topic, { state: body });
+  const signals = grapevine.signals(topic);
+  await signals.ready;
+  await grapevine.signal(topic, body);
+  assert.deepEqual([presence.members[0]?.state, (await signals.next()).value?.body], [body, body]);
+  presence.leave();
+  await signals.return();
+}
+
 /** Subscribes with graphql-ws, as a browser does. */
 export async function useWebSocket({ gateway, token }: Target, topic: string): Promise<void> {
   const web = new WebClient(gateway, token);

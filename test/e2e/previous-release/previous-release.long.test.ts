@@ -21,6 +21,7 @@ import {
   untilBffsRespond,
   useGrpc,
   useLibrary,
+  usePresence,
   useWebSocket,
   workOnQueue,
 } from './features.ts';
@@ -40,6 +41,9 @@ const steps = [
   ['new BFFs on old nodes', released, ['node-3']],
   ['a new gateway before old BFFs', released, bffs],
 ] as const;
+/** What a signal gets in each step, where the BFF or all nodes are old. */
+const oldBff = 'GRAPHQL_VALIDATION_FAILED';
+const presenceErrors = [oldBff, oldBff, undefined, undefined, undefined, 'UNAVAILABLE', oldBff];
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
@@ -102,6 +106,10 @@ for (const [index, [name, checkout, processes]] of steps.entries()) {
     await check('WebSocket', (topic) => useWebSocket(target, topic));
     await check('gRPC', (topic) => useGrpc(target, topic));
     await check('replication and erasure', (topic) => replicateAndErase(target, topic));
+    const code = presenceErrors[index];
+    await check('presence', (topic) =>
+      code === undefined ? usePresence(libraries.new, topic) : assert.rejects(libraries.new.signal(topic, 1), { code }),
+    );
     for (const [age, library] of Object.entries(libraries)) {
       await check(`the ${age} library`, (topic) => useLibrary(library, topic));
       await check(`a queue of the ${age} library`, (topic) => workOnQueue(library, topic));
