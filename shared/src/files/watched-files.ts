@@ -1,3 +1,4 @@
+import { unwatchFile, watchFile } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Logger } from 'pino';
@@ -25,7 +26,7 @@ export interface WatchedFilesOptions<Value> {
 }
 
 /**
- * A check costs one `stat` per file. Notifications of the system would be faster, but they do not work on network file systems and miss
+ * A check costs one `stat` per file, and runs no JavaScript unless the file has changed. Notifications of the system would be faster, but they do not work on network file systems and miss
  * renamed files and the symbolic links that orchestrators replace to update secrets.
  */
 const defaultPollMs = 1_000;
@@ -46,6 +47,7 @@ export const maxFileBytes = 1024 * 1024;
 export class WatchedFiles<Value> implements Stoppable {
   readonly name: string;
   readonly #options: WatchedFilesOptions<Value>;
+  readonly #pollMs: number;
   readonly #listeners = new Set<(value: Value) => void>();
   #value: Value;
   #texts: readonly string[];
@@ -55,8 +57,7 @@ export class WatchedFiles<Value> implements Stoppable {
   #stopped = false;
   /** What identified the files before they were last read. */
   #versions: string;
-  /** Whether to read the files again at the next check: a change right after the last reading can have the same time as the one before. */
-  #readsAgain = true;
+  /** Reads the files once more: a change right after the last reading can have the same time as the one before. */
   #timer: NodeJS.Timeout | undefined;
 
   private constructor(options: WatchedFilesOptions<Value>, versions: string, texts: readonly string[], value: Value) {
@@ -65,7 +66,9 @@ export class WatchedFiles<Value> implements Stoppable {
     this.#versions = versions;
     this.#texts = texts;
     this.#value = value;
-    this.#scheduleCheck();
+    this.#pollMs = options.pollMs ?? defaultPollMs;
+    for (const path of options.paths) watchFile(path, { interval: this.#pollMs, persistent: false }, this.#check);
+    this.#readAgainLater();
   }
 
   /** Reads the files and starts to watch them. Throws `CONFIG_INVALID` with the name of the file if one cannot be used. */
@@ -103,33 +106,35 @@ export class WatchedFiles<Value> implements Stoppable {
     this.#stopped = true;
     this.#listeners.clear();
     clearTimeout(this.#timer);
+    for (const path of this.#options.paths) unwatchFile(path, this.#check);
   }
 
-  #scheduleCheck(): void {
-    this.#timer = setTimeout(() => void this.#check(), this.#options.pollMs ?? defaultPollMs).unref();
-  }
+  /** Does nothing if the change has been read already: with that of another file, or by `reload`. */
+  readonly #check = async (): Promise<void> => {
+    const versions = await versionsOf(this.#options.paths);
+    await this.#reloading;
+    if (versions !== this.#versions) await this.reload();
+  };
 
-  async #check(): Promise<void> {
-    const hasChanged = (await versionsOf(this.#options.paths)) !== this.#versions;
-    if (hasChanged || this.#readsAgain) {
-      this.#readsAgain = hasChanged;
-      await this.reload();
-    }
-    if (!this.#stopped) this.#scheduleCheck();
+  #readAgainLater(): void {
+    clearTimeout(this.#timer);
+    if (!this.#stopped) this.#timer = setTimeout(() => void this.reload(), this.#pollMs).unref();
   }
 
   async #reload(): Promise<void> {
     // If files change again during a reload, they are read once more.
     while (this.#isStale && !this.#stopped) {
       this.#isStale = false;
+      const before = this.#versions;
       this.#versions = await versionsOf(this.#options.paths);
       try {
         await this.#take(await settled(this.#options));
         this.#isRefused = false;
+        if (this.#versions !== before) this.#readAgainLater();
       } catch (error) {
         this.#isRefused = true;
         // The same error would be logged twice.
-        this.#readsAgain = false;
+        clearTimeout(this.#timer);
         const reason = error instanceof Error ? error.message : String(error);
         this.#options.logger.error({ reason }, `cannot use the ${this.name}; the previous content still applies`);
         this.#options.onRefused?.();
