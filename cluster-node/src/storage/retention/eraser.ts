@@ -74,7 +74,8 @@ export class Eraser implements Stoppable {
         // A failed transaction changed nothing; the next pass repeats it.
         while (!stop.aborted && (await this.slice()));
         await this.wipe();
-        return undefined;
+        // Most clusters never erase a message. The first request hurries the next pass.
+        return parts.erasures.any ? undefined : recheckMs;
       },
       activity: 'erasing requested messages',
       logger: parts.logger,
