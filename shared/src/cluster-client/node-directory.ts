@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto';
+import { LRUCache } from 'lru-cache';
 import type { Member, MembersResponse } from '../contracts/node-api.ts';
 import type { MutualTls } from '../http/mutual-tls.ts';
 import type { Clock } from '../ports/clock.ts';
@@ -255,11 +256,14 @@ function reachesMajority(report: MembersResponse): boolean {
   return countAlive(report) > report.members.filter(isSilent).length;
 }
 
+/** Enough for a few thousand authors who publish at the same time. */
+const ranks = new LRUCache<string, string>({ max: 10_000, memoMethod: (text) => hash('sha256', text) });
+
 /** Ranks nodes by their names, which are the same for every process. Addresses are not: a node can have several. */
 function highestRanked(candidates: readonly NodeChannel[], affinity: string): NodeChannel | undefined {
   let best: { readonly channel: NodeChannel; readonly rank: string } | undefined;
   for (const channel of candidates) {
-    const rank = channel.nodeName === undefined ? '' : hash('sha256', `${channel.nodeName}\0${affinity}`);
+    const rank = channel.nodeName === undefined ? '' : ranks.memo(`${channel.nodeName}\0${affinity}`);
     if (best === undefined || rank > best.rank) best = { channel, rank };
   }
   return best?.channel;

@@ -20,7 +20,7 @@ export function createLogger(options: LogOptions): Logger {
     name: options.name,
     level: options.level,
     base: {},
-    timestamp: pino.stdTimeFunctions.isoTime,
+    timestamp: timeMember,
     formatters: { level: (label: string) => ({ level: label }) },
     redact: {
       // Not `*.authorization`: a leading wildcard makes pino inspect every member, which triples the cost of a line.
@@ -29,6 +29,17 @@ export function createLogger(options: LogOptions): Logger {
     },
   };
   return pino(settings, options.destination ?? new LogOutput(standardOutput));
+}
+
+let lastSecond = { startMs: Number.NaN, text: '' };
+
+/** Returns the same as pino's `isoTime`, but formats each second only once: that took a third of the time of a line. */
+function timeMember(): string {
+  const nowMs = Date.now();
+  const ms = nowMs % 1_000;
+  if (nowMs - ms !== lastSecond.startMs)
+    lastSecond = { startMs: nowMs - ms, text: new Date(nowMs).toISOString().slice(0, -4) };
+  return `,"time":"${lastSecond.text}${String(ms).padStart(3, '0')}Z"`;
 }
 
 /** Resolves when all buffered lines of `logger` are written, after half a second at most. Call it before the process ends. */
