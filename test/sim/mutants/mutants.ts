@@ -335,6 +335,28 @@ export const mutants: readonly Mutant[] = [
     caughtBy: { test: `${core}/membership.test.ts` },
   },
   {
+    name: 'suspects a member later after a rest',
+    patches: [
+      {
+        file: `${core}/gossip.ts`,
+        find: 'contacted(peer.origin, nowMs - restedMs)',
+        replace: 'contacted(peer.origin, nowMs)',
+      },
+    ],
+    caughtBy: { test: `${core}/rounds.test.ts` },
+  },
+  {
+    name: 'goes on resting after a commit',
+    patches: [
+      {
+        file: `${core}/gossip.ts`,
+        find: '    this.#rounds.noteChange(nowMs);\n    const self',
+        replace: '    const self',
+      },
+    ],
+    caughtBy: { test: `${core}/rounds.test.ts` },
+  },
+  {
     name: 'serves an entry that does not match its id',
     patches: [
       {
