@@ -26,8 +26,8 @@ export interface FeedKind<Event extends FeedEvent> extends EventFormat<Event> {
   coversItself(event: Event): boolean;
 }
 
-/** Bytes of a message without its body, if it has few headers. */
-const messageBytes = 400;
+/** Bytes of an erasure, or of a message without its body if it has few headers. */
+export const smallEventBytes = 400;
 
 export const messages: FeedKind<MessageEvent> = {
   name: 'messages',
@@ -45,7 +45,7 @@ export const messages: FeedKind<MessageEvent> = {
   },
   topicOf: ({ message }) => message.topic,
   placeOf: ({ message }) => message,
-  sizeOf: ({ message }) => messageBytes + message.body.length,
+  sizeOf: ({ message }) => smallEventBytes + message.body.length,
   passes: (filter, { message }) => passesFilter(filter, message),
   isCovered: ({ message }, vector) => message.seq < (vector.get(message.origin) ?? 0),
   coversItself: () => true,

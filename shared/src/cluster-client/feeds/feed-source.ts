@@ -30,10 +30,15 @@ export function clusterSource(calls: ClusterCalls): FeedSource {
     follow: (format, since, signal) => followEvents(calls, { identity, signal }, format, since),
     async sync(reader, request, signal) {
       const deadline = calls.clock.monotonicMs() + calls.requestTimeoutMs;
+      const options = {
+        // A node waits for entries that the token covers and that it lacks. If they are lost, that must not count as a timeout.
+        waitsMs: stateWaitMs,
+        // Consecutive pages share segments, which each node would have to decode.
+        affinity: `${reader.subject} ${request.topics}`,
+      };
       for (let round = 0; ; round++) {
         try {
-          // A node waits for entries that the token covers and that it lacks. If they are lost, that must not count as a timeout.
-          return foundIn((await calls.call({ identity: reader }, 'sync', request, { waitsMs: stateWaitMs })).body);
+          return foundIn((await calls.call({ identity: reader }, 'sync', request, options)).body);
         } catch (error) {
           const pauseMs = jitteredBackoffMs(reconnects, round, calls.random);
           if (!isTemporary(error) || signal.aborted || calls.clock.monotonicMs() + pauseMs > deadline) throw error;

@@ -1,8 +1,7 @@
 import type { GrapevineError } from '../../errors/grapevine-error.ts';
-import type { Sink, Subscription } from './subscription.ts';
-
-/** Deliveries that can wait for the consumer before the subscription pauses. A pause costs a read, so a short delay should not cause one. */
-const maxWaiting = 4;
+import { messages, smallEventBytes } from './feed-kinds.ts';
+import { maxDeliveryBytes } from './read-page.ts';
+import type { ErasureEvent, MessageEvent, Sink, Subscription } from './subscription.ts';
 
 const end = { done: true, value: undefined } as const;
 
@@ -10,20 +9,23 @@ const end = { done: true, value: undefined } as const;
  * A subscription for consumers that ask for each event. It starts with the first call of `next`, and ends with `return`, even while `next`
  * waits, or when `signal` is aborted. One call of `next` may be pending at a time.
  */
-export class PulledEvents<Event> implements AsyncIterableIterator<Event, undefined>, Sink<Event> {
-  /** Starts a subscription that pushes its events, to be used instead of iterating. */
-  readonly subscribe: (sink: Sink<Event>) => Subscription;
+export class PulledEvents<Event extends MessageEvent | ErasureEvent>
+  implements AsyncIterableIterator<Event, undefined>, Sink<Event>
+{
+  readonly #subscribe: (sink: Sink<Event>) => Subscription;
   readonly #signal: AbortSignal | undefined;
   #subscription: Subscription | undefined;
   readonly #deliveries: (readonly Event[])[] = [];
   /** Events of the first delivery that the consumer has taken. */
   #taken = 0;
+  /** Bytes that were delivered since the consumer last had taken everything. */
+  #bytes = 0;
   #isEnded = false;
   #error: GrapevineError | undefined;
   #wake: (() => void) | undefined;
 
   constructor(subscribe: (sink: Sink<Event>) => Subscription, signal: AbortSignal | undefined) {
-    this.subscribe = subscribe;
+    this.#subscribe = subscribe;
     this.#signal = signal;
   }
 
@@ -61,7 +63,10 @@ export class PulledEvents<Event> implements AsyncIterableIterator<Event, undefin
 
   deliver(events: readonly Event[]): boolean {
     this.#wake?.();
-    return this.#deliveries.push(events) < maxWaiting;
+    this.#deliveries.push(events);
+    for (const event of events) this.#bytes += 'message' in event ? messages.sizeOf(event) : smallEventBytes;
+    // A pause usually costs a read, so a short delay should not cause one.
+    return this.#bytes < maxDeliveryBytes;
   }
 
   fail(error: GrapevineError): void {
@@ -79,7 +84,7 @@ export class PulledEvents<Event> implements AsyncIterableIterator<Event, undefin
   #untilDelivery(): Promise<void> | undefined {
     if (this.#isEnded || this.#signal?.aborted === true) return undefined;
     if (this.#subscription === undefined) {
-      this.#subscription = this.subscribe(this);
+      this.#subscription = this.#subscribe(this);
       this.#signal?.addEventListener('abort', this);
     }
     return new Promise((resolve) => {
@@ -92,7 +97,9 @@ export class PulledEvents<Event> implements AsyncIterableIterator<Event, undefin
     if (this.#taken < (this.#deliveries[0]?.length ?? 0)) return;
     this.#taken = 0;
     this.#deliveries.shift();
-    if (this.#deliveries.length < maxWaiting / 2) this.#subscription?.resume();
+    if (this.#deliveries.length > 0) return;
+    this.#bytes = 0;
+    this.#subscription?.resume();
   }
 
   #finish(): typeof end {
