@@ -55,13 +55,13 @@ export function describeLogStore(name: string, open: () => Promise<StoreUnderTes
 
     withStore('stops a search that finds little, and continues it from there', async ({ log, views }) => {
       const origin = new OriginLog('a');
-      const wanted = { topic: 'news', key: 'k', body: 'wanted' };
+      const wanted = { topic: 'news', author: 'rare', body: 'wanted' };
       const others = Array.from({ length: 250 }, () => ({ topic: 'news', body: '' }));
       await log.commit([origin.segment([wanted])]);
       for (let i = 0; i < 3; i++) await log.commit([origin.segment(others)]);
       await log.commit([origin.segment([wanted])]);
       for (const direction of ['forward', 'backward'] as const) {
-        const query = { topic: 'news', limit: 5, direction, filter: { key: 'k' } };
+        const query = { topic: 'news', limit: 5, direction, filter: { author: 'rare' } };
         const first = views.page(query);
         assert.equal(first.items.length, 1);
         assert.ok(first.stop !== undefined);
