@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decodeToken, encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
-import { Coverage, combineTokens } from './consistency.ts';
+import { Coverage, combineTokens, tokenOfPlace } from './consistency.ts';
 
 const a = '0'.repeat(32);
 const b = '7'.repeat(32);
@@ -28,6 +28,10 @@ test('the combined token covers what both cover', () => {
   assert.deepEqual(decodeToken(combineTokens(one, other)), expected);
   assert.equal(combineTokens(one, other), combineTokens(other, one));
   assert.equal(combineTokens(undefined, one), one);
+});
+
+test('the token of a place covers its entry', () => {
+  assert.deepEqual(decodeToken(tokenOfPlace(c, 2 ** 40 - 1)), new Map([[c, 2 ** 40]]));
 });
 
 test('a token of another format replaces the one before', () => {

@@ -60,13 +60,15 @@ interface PageData {
 
 /** Reads a page, and makes later reads of this client include it. Throws `TypeError` for an invalid date. */
 export async function readPage<Body>(api: Api, variables: PageVariables, options: CallOptions): Promise<Page<Body>> {
-  const { filter } = variables;
+  const { filter, first, last } = variables;
   for (const name of ['from', 'until'] as const) {
     // JSON has null for an invalid date, which would select all times.
     if (Number.isNaN(filter?.[name]?.valueOf())) throw new TypeError(`Expected a valid Date as filter.${name}.`);
   }
   const document = filter === undefined ? documents.page : documents.filteredPage;
-  const { edges, pageInfo, consistencyToken } = (await api.graphql<PageData>(document, variables, options)).messages;
+  // Programs without types often pass texts, for example from a URL.
+  const sent = { ...variables, first: numberIn(first), last: numberIn(last) };
+  const { edges, pageInfo, consistencyToken } = (await api.graphql<PageData>(document, sent, options)).messages;
   api.coverage.add(consistencyToken, variables.consistencyToken);
   return {
     messages: edges.map(({ node }) => messageFrom<Body>(node)),
@@ -76,4 +78,8 @@ export async function readPage<Body>(api: Api, variables: PageVariables, options
     endCursor: pageInfo.endCursor ?? undefined,
     consistencyToken,
   };
+}
+
+function numberIn(size: unknown): unknown {
+  return typeof size === 'string' && /^\d+$/.test(size) ? Number(size) : size;
 }
