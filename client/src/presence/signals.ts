@@ -1,3 +1,4 @@
+import type { GrapevineError } from '../client-error.ts';
 import { documents } from '../documents.ts';
 import type { Subscription } from '../reading/subscriptions.ts';
 import { unlessAborted } from '../transport/retry.ts';
@@ -19,9 +20,13 @@ export async function sendSignal(
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const variables = { topic, body: asJson(body) };
-  const sent = streams.mutate(documents.signal, variables);
-  if (sent === undefined) await api.graphql(documents.signal, variables, { signal, retryForMs: 0 });
-  else await unlessAborted(sent, signal);
+  const request = (): Promise<unknown> => api.graphql(documents.signal, variables, { signal, retryForMs: 0 });
+  const sent = streams.mutate(documents.signal, variables)?.catch((error: GrapevineError) => {
+    // A connection keeps its token, whereas a request can get another one.
+    if (error.code === 'FORBIDDEN' && api.credentials.isRenewable) return request();
+    throw error;
+  });
+  await unlessAborted(sent ?? request(), signal);
 }
 
 /** Subscribes at once, and until `ended` is aborted. */

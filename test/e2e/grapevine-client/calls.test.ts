@@ -158,3 +158,12 @@ test('a forbidden publish or subscription is tried with one more token', async (
     await call(joining);
   }
 });
+
+test('a signal that is forbidden on the WebSocket is tried with one more token', async () => {
+  const issued = [narrow, wide];
+  using joining = client(() => issued.shift());
+  const signals = grapevine.signals('rooms/c');
+  await Promise.all([signals.ready, joining.signals('rooms/a').ready]);
+  await joining.signal('rooms/c', 'typing');
+  assert.equal((await signals.next()).value.body, 'typing');
+});
