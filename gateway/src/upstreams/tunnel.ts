@@ -33,6 +33,8 @@ export class Tunnel {
   /** Tells the client that the server is going away, as soon as the current frame has ended. */
   close(): void {
     this.#isClosing = true;
+    // A client could otherwise go on sending after a revocation, by not reading the rest of a frame.
+    this.#client.unpipe(this.#upstream).resume();
     if (this.#toClient.reached) this.#sendClose();
   }
 
@@ -45,7 +47,6 @@ export class Tunnel {
   #sendClose(): void {
     this.#upstream.removeAllListeners('data');
     this.#upstream.resume();
-    this.#client.unpipe(this.#upstream);
     lingeringClose(this.#client, goingAwayMessage);
   }
 }
