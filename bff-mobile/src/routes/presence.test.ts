@@ -66,4 +66,7 @@ test('a principal that sends too many signals gets 429, and others do not', asyn
   });
   assert.deepEqual([...(await outcomeOf(refused)), refused.headers.get('retry-after')], [429, 'RATE_LIMITED', '1']);
   assert.equal((await send('cy')).status, 204);
+  const metrics = await (await fetch(`http://127.0.0.1:${mobile.port}/metrics`)).text();
+  assert.match(metrics, /^grapevine_presence_refusals_total\{code="RATE_LIMITED".*\} [1-9]/m);
+  assert.match(metrics, /^grapevine_signals_total\{outcome="sent".*\} [1-9]/m);
 });

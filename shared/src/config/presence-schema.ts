@@ -32,6 +32,12 @@ export const presenceSchema = z
       .max(1_000_000)
       .default(100_000)
       .describe('Members at one BFF. Each takes its state and about 1 KiB of memory, there and at three nodes.'),
+    maxTopicsPerPrincipal: z
+      .int()
+      .min(1)
+      .max(1_000_000)
+      .default(1_000)
+      .describe('Of `maxTopics`, those that one principal was the first to read.'),
     maxTopics: z
       .int()
       .min(1)

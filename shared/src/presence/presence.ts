@@ -7,9 +7,10 @@ import { toGrapevineError } from '../errors/grapevine-error.ts';
 import { parseInput } from '../http/parse.ts';
 import type { Clock, Timer } from '../ports/clock.ts';
 import type { Random } from '../ports/random.ts';
-import { jsonWithin, Quotas, requireTopic, sessionSchema } from './admission.ts';
+import { jsonWithin, requireTopic, sessionSchema } from './admission.ts';
 import { type Added, OwnList } from './own-list.ts';
 import { type PresenceMetrics, presenceMetrics } from './presence-metrics.ts';
+import { CallRate, Quota } from './quotas.ts';
 import { Reader } from './reader.ts';
 import type { Relays } from './relays.ts';
 import { type Member, noMembers, type PresenceChange } from './shown-members.ts';
@@ -43,12 +44,13 @@ export interface JoinRequest {
 export class Presence {
   readonly #clock: Clock;
   readonly #config: PresenceConfig;
-  readonly #quotas: Quotas;
+  readonly #rate: CallRate;
+  readonly #members: Quota;
   readonly #own: OwnList;
   readonly #watched: WatchedTopics;
   readonly #metrics: PresenceMetrics;
   /** The claims of `checkIn` and `checkOut`, by member and topic. */
-  readonly #timed = new Map<string, { readonly entry: Added; readonly expiry: Timer }>();
+  readonly #timed = new Map<string, { readonly entry: Added; readonly release: () => void; readonly expiry: Timer }>();
   /** Lists that readers have got, by their first signal. */
   readonly #lists = new WeakMap<Signal, readonly Signal[]>();
 
@@ -56,12 +58,14 @@ export class Presence {
     const ports = { relays, clock, source: random.bytes(12).toHex() };
     this.#clock = clock;
     this.#config = config;
-    this.#quotas = new Quotas(config);
+    this.#rate = new CallRate(config.maxPerSecond);
+    this.#members = new Quota('memberships', config.maxMembersPerPrincipal, config.maxMembers);
+    const topics = new Quota('watched topics', config.maxTopicsPerPrincipal, config.maxTopics);
     this.#own = new OwnList({ ...ports, onNodes: () => this.#watched.chooseNode() });
-    this.#watched = new WatchedTopics(this.#own, ports);
+    this.#watched = new WatchedTopics(this.#own, topics, ports);
     this.#metrics = presenceMetrics(registry, {
-      members: () => this.#quotas.members,
-      topics: () => this.#watched.size,
+      members: () => this.#members.size,
+      topics: () => topics.size,
       relays: () => this.#own.workingNodes.length,
     });
   }
@@ -71,7 +75,7 @@ export class Presence {
     return this.#counting(async () => {
       requireTopic(identity, 'messages:write', topic);
       const text = jsonWithin(this.#config.maxSignalBytes, body, 'body');
-      await this.#quotas.countCall(identity.subject);
+      await this.#rate.count(identity.subject);
       await this.#own.signal({ topic, author: identity.subject, body: text });
       this.#metrics.signals.inc({ outcome: 'sent' });
     });
@@ -131,11 +135,11 @@ export class Presence {
     return this.#counting(async () => {
       const state = jsonWithin(this.#config.maxStateBytes, request.state, 'state');
       const claim = await this.#claimOf(caller, request, state);
-      this.#quotas.addMember(claim.author);
+      const release = this.#members.take(claim.author);
       const entry = this.#own.add({ topic: request.topic, claim });
       const leave = (): void => {
         entry.remove();
-        this.#quotas.removeMember(claim.author);
+        release();
       };
       const items = [{ id: claim.id, author: claim.author, state: request.state ?? null }];
       const reader = new Reader(() => items.pop(), leave, caller.signal);
@@ -174,8 +178,7 @@ export class Presence {
   #watch({ identity }: Caller, topic: string): Promise<WatchedTopic> {
     return this.#counting(async () => {
       requireTopic(identity, 'messages:read', topic);
-      if (!this.#watched.has(topic)) this.#quotas.requireRoomForTopic(this.#watched.size);
-      return await this.#watched.open(topic);
+      return await this.#watched.open(topic, identity.subject);
     });
   }
 
@@ -191,7 +194,7 @@ export class Presence {
     requireTopic(identity, 'messages:write', request.topic);
     const session = parseInput(sessionSchema, request.session, 'session');
     const author = identity.subject;
-    await this.#quotas.countCall(author);
+    await this.#rate.count(author);
     // The id includes the author, so a caller cannot replace or remove the members of another.
     const id = hash('sha256', `${session} ${author}`).slice(0, 32);
     return { id, author, state, madeMs: this.#clock.wallMs() };
@@ -201,16 +204,16 @@ export class Presence {
   #holdFor(ms: number, topic: string, claim: Claim): Promise<void> {
     const key = `${claim.id} ${topic}`;
     const earlier = this.#timed.get(key);
-    if (earlier === undefined) this.#quotas.addMember(claim.author);
+    const release = earlier?.release ?? this.#members.take(claim.author);
     const entry = this.#own.add({ topic, claim });
     earlier?.expiry.close();
     earlier?.entry.remove();
     const expire = (): void => {
       this.#timed.delete(key);
       entry.remove();
-      this.#quotas.removeMember(claim.author);
+      release();
     };
-    this.#timed.set(key, { entry, expiry: this.#clock.setTimer(expire, ms) });
+    this.#timed.set(key, { entry, release, expiry: this.#clock.setTimer(expire, ms) });
     return entry.confirmed;
   }
 

@@ -3,6 +3,7 @@ import { type RelayEvent, renewMs } from '../contracts/relay.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
 import type { Timer } from '../ports/clock.ts';
 import type { Added, OwnList, OwnListPorts } from './own-list.ts';
+import type { Quota } from './quotas.ts';
 import { ShownMembers } from './shown-members.ts';
 
 /** Milliseconds for a node to report a topic for the first time. */
@@ -32,6 +33,8 @@ export interface WatchedTopic {
 }
 
 interface Watch extends WatchedTopic {
+  /** Frees the quota of the principal that was the first to read the topic. */
+  readonly release: () => void;
   readonly entry: Added;
   readonly reported: PromiseWithResolvers<void>;
   isReported: boolean;
@@ -43,28 +46,22 @@ interface Watch extends WatchedTopic {
 export class WatchedTopics {
   readonly #ports: Omit<OwnListPorts, 'onNodes'>;
   readonly #own: OwnList;
+  readonly #quota: Quota;
   readonly #watches = new Map<string, Watch>();
   /** The number of the last signal of each source. After a change of node, the new one may send signals that the old one has sent. */
   readonly #lastSignals = new LRUCache<string, number>({ max: maxSources });
   #stream: { readonly node: string; readonly ended: AbortController } | undefined;
   #sweep: Timer | undefined;
 
-  constructor(own: OwnList, ports: Omit<OwnListPorts, 'onNodes'>) {
+  constructor(own: OwnList, quota: Quota, ports: Omit<OwnListPorts, 'onNodes'>) {
     this.#own = own;
+    this.#quota = quota;
     this.#ports = ports;
   }
 
-  get size(): number {
-    return this.#watches.size;
-  }
-
-  has(topic: string): boolean {
-    return this.#watches.has(topic);
-  }
-
-  /** Resolves when a node sends the signals of the topic, and has reported its members. Throws `UNAVAILABLE`. */
-  async open(topic: string): Promise<WatchedTopic> {
-    const watch = this.#watches.get(topic) ?? this.#watch(topic);
+  /** Resolves when a node sends the signals of the topic, and has reported its members. Throws `UNAVAILABLE`, and the errors of the quota. */
+  async open(topic: string, principal: string): Promise<WatchedTopic> {
+    const watch = this.#watches.get(topic) ?? this.#watch(topic, principal);
     watch.isUsed = true;
     await watch.reported.promise;
     return watch;
@@ -97,8 +94,10 @@ export class WatchedTopics {
     }
   }
 
-  #watch(topic: string): Watch {
+  #watch(topic: string, principal: string): Watch {
+    const release = this.#quota.take(principal);
     const watch: Watch = {
+      release,
       shown: new ShownMembers(),
       watchers: new Set(),
       entry: this.#own.add({ topic }),
@@ -119,6 +118,7 @@ export class WatchedTopics {
     if (this.#watches.get(topic) !== watch) return;
     this.#watches.delete(topic);
     watch.entry.remove();
+    watch.release();
     watch.reported.reject(error);
     this.chooseNode();
   }

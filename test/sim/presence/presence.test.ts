@@ -139,9 +139,9 @@ test('a reader that does not read misses the oldest signals, and delays no other
   assert.deepEqual([kept.length, kept.at(-1).body], [256, 999]);
 });
 
-test('limits of members refuse only the excess, and are free again after a leave', async () => {
+test('limits of members and topics refuse only the excess, and are free again after a leave', async () => {
   const sim = new SimulatedPresence(1, 1);
-  const bff = sim.startBff({ maxMembersPerPrincipal: 2, maxMembers: 3, maxTopics: 1 });
+  const bff = sim.startBff({ maxMembersPerPrincipal: 2, maxMembers: 3, maxTopicsPerPrincipal: 1, maxTopics: 2 });
   const [first] = [await join(sim, bff, 'ada'), await join(sim, bff, 'ada')];
   await assert.rejects(join(sim, bff, 'ada'), { code: 'RATE_LIMITED' });
   await join(sim, bff, 'bob');
@@ -150,7 +150,12 @@ test('limits of members refuse only the excess, and are free again after a leave
   await join(sim, bff, 'ada');
   await watch(sim, bff);
   await watch(sim, bff);
-  await assert.rejects(bff.presence.members(as('ada'), 'other'), { code: 'OVERLOADED' });
+  const read = (author, name) => sim.until(bff.presence.members(as(author), name));
+  await assert.rejects(read('watcher', 'second'), { code: 'RATE_LIMITED' });
+  await read('ada', 'second');
+  await assert.rejects(read('bob', 'third'), { code: 'OVERLOADED' });
+  await sim.run(7_000);
+  await read('ada', 'third');
 });
 
 test('after random faults, all readers have the true list, and no signal has arrived twice', async () => {

@@ -1,0 +1,60 @@
+import { RateLimiterMemory } from 'rate-limiter-flexible';
+import { GrapevineError } from '../errors/grapevine-error.ts';
+
+/** Limits the signals and changes of presence of each principal. */
+export class CallRate {
+  readonly #limiter: RateLimiterMemory;
+
+  constructor(perSecond: number) {
+    this.#limiter = new RateLimiterMemory({ points: perSecond, duration: 1 });
+  }
+
+  /** Throws `RATE_LIMITED`. */
+  async count(principal: string): Promise<void> {
+    await this.#limiter.consume(principal).catch(() => {
+      const message = `Expected at most ${this.#limiter.points} signals and changes of presence a second from one principal.`;
+      throw new GrapevineError('RATE_LIMITED', message, { retryAfterSeconds: 1 });
+    });
+  }
+}
+
+/** Limits how many of something each principal, and all together, may hold at this BFF. */
+export class Quota {
+  readonly #what: string;
+  readonly #perPrincipal: number;
+  readonly #inAll: number;
+  readonly #held = new Map<string, number>();
+  #size = 0;
+
+  /** `what` is a plural for error messages. */
+  constructor(what: string, perPrincipal: number, inAll: number) {
+    this.#what = what;
+    this.#perPrincipal = perPrincipal;
+    this.#inAll = inAll;
+  }
+
+  get size(): number {
+    return this.#size;
+  }
+
+  /** Counts one until the returned function is called, once. Throws `RATE_LIMITED` and `OVERLOADED`. */
+  take(principal: string): () => void {
+    if ((this.#held.get(principal) ?? 0) >= this.#perPrincipal) {
+      const message = `Expected at most ${this.#perPrincipal} ${this.#what} of one principal; end one first.`;
+      throw new GrapevineError('RATE_LIMITED', message, { retryAfterSeconds: 5 });
+    }
+    if (this.#size >= this.#inAll) {
+      const message = `This server already has ${this.#inAll} ${this.#what}, which is the limit.`;
+      throw new GrapevineError('OVERLOADED', message, { retryAfterSeconds: 5 });
+    }
+    this.#add(principal, 1);
+    return () => this.#add(principal, -1);
+  }
+
+  #add(principal: string, count: number): void {
+    const held = (this.#held.get(principal) ?? 0) + count;
+    if (held > 0) this.#held.set(principal, held);
+    else this.#held.delete(principal);
+    this.#size += count;
+  }
+}
