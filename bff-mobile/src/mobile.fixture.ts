@@ -1,5 +1,6 @@
 /** Starts the service for tests, with a cluster of in-memory nodes. */
 
+import type { Feeds } from '@grapevine/shared/cluster-client/feeds/feeds.ts';
 import { listen } from '@grapevine/shared/http/listen.ts';
 import type { Identity } from '@grapevine/shared/identity/identity.ts';
 import type { GrantedScope } from '@grapevine/shared/identity/scopes.ts';
@@ -11,6 +12,7 @@ export const maxRequestBytes = 512 * 1024;
 
 export interface MobileUnderTest {
   readonly cluster: FakeCluster;
+  readonly feeds: Feeds;
   readonly port: number;
   /** Lines that the service logged, parsed. */
   readonly logged: readonly Record<string, unknown>[];
@@ -41,6 +43,7 @@ export async function startMobile(nodes = 3, requestTimeoutMs = 30_000): Promise
     fetch(`${http.url}/mobile/v1${path}`, { ...init, headers: { ...identity(), ...headersOf(init) } });
   return {
     cluster,
+    feeds: client.feeds,
     port: http.port,
     logged,
     identity,

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { until } from '@grapevine/test/fixtures/until.ts';
 import type { z } from 'zod';
 import { type MobileUnderTest, post, startMobile, withScopes } from '../mobile.fixture.ts';
 import { outboxSchema } from './outbox.ts';
@@ -101,6 +102,21 @@ describe('sync', () => {
     const { token } = await sync({ limit: '100' });
     const nothing = await sync({ since: token, wait: '1' });
     assert.deepEqual([nothing.items, nothing.more], [[], false]);
+  });
+
+  test('polls that wait get a message from the feed, without requests to nodes', async () => {
+    const { token: since } = await mobile.publish('many', 'seen');
+    const poll = () => sync({ since, wait: '25', topics: 'many', limit: '1' });
+    const reads = () =>
+      mobile.cluster.nodes.flatMap(({ requests }) => requests).filter(({ url }) => url.startsWith('/v1/sync')).length;
+    const first = poll();
+    await until(() => mobile.feeds.counts().live === 1);
+    const before = reads();
+    const others = Array.from({ length: 20 }, poll);
+    await until(() => mobile.feeds.counts().live === 21);
+    const { id } = await mobile.publish('many', 'news');
+    for (const { items } of await Promise.all([first, ...others])) assert.equal(items[0]?.id, id);
+    assert.equal(reads(), before);
   });
 
   test('the wait ends when the client disconnects', async () => {
