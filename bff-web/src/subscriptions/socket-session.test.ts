@@ -64,6 +64,13 @@ test('a pong repeats the payload of its ping', async (context) => {
   assert.deepEqual(received, [{ type: 'connection_ack' }, { type: 'pong', payload: { n: 1 } }]);
 });
 
+test('a ping whose payload is too deep to repeat closes only its connection', async (context) => {
+  const { socket } = await connect(context);
+  // With such names, `JSON.stringify` is recursive.
+  socket.send(`{"type":"ping","payload":${'{"0":'.repeat(9_000)}1${'}'.repeat(9_000)}}`);
+  assert.equal((await once(socket, 'close'))[0], 4400);
+});
+
 test('an id can be used again while its first subscription is still starting', async (context) => {
   const since = await publish('reused', 'before');
   await publish('reused', 'one');

@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net';
 import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
 import { slowReader } from '@grapevine/shared/cluster-client/read-timeout.ts';
+import { isDeeperThan } from '@grapevine/shared/contracts/json-depth.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { type ExecutionResult, type GraphQLError, locatedError } from 'graphql';
@@ -32,6 +33,8 @@ export interface SessionParts extends OperationParts {
 const initTimeoutMs = 10_000;
 /** Every result repeats the id of its operation. Clients use counters or UUIDs. */
 const maxIdLength = 1_024;
+/** Levels of arrays and objects in a ping. Its pong repeats them, and `JSON.stringify` throws if there are thousands. */
+const maxPingDepth = 64;
 
 /** Why a connection is closed, with code and reason. */
 const violations = {
@@ -113,6 +116,7 @@ export class SocketSession {
         this.#end(message.id);
         return undefined;
       case MessageType.Ping:
+        if (isDeeperThan(maxPingDepth, message)) return 'invalidMessage';
         // Responses to a client that reads nothing would pile up.
         if (!this.#writer.isFull) this.#send({ ...message, type: MessageType.Pong });
         return undefined;
