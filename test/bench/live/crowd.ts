@@ -22,7 +22,7 @@ export async function measureCrowd(start: (sockets: number) => Promise<LiveServe
   const cpuOfPublishes = async (): Promise<number> => {
     const cpu = cpuOf(server);
     // The long measurement covers a whole interval of pings.
-    await paced((quick ? 4 : 25) * publishesPerSecond, publishesPerSecond, publishElsewhere);
+    await paced((quick ? 3 : 25) * publishesPerSecond, publishesPerSecond, publishElsewhere);
     return cpuOf(server) - cpu;
   };
   await paced(warmUp.count, warmUp.perSecond, publishElsewhere);
