@@ -26,7 +26,7 @@ export interface FeedKind<Event extends FeedEvent> extends EventFormat<Event> {
   coversItself(event: Event): boolean;
 }
 
-/** Bytes of an erasure, or of a message without its body if it has few headers. */
+/** Bytes of an erasure, or of a message without its body and headers. The token is not included. */
 export const smallEventBytes = 400;
 
 export const messages: FeedKind<MessageEvent> = {
@@ -45,7 +45,7 @@ export const messages: FeedKind<MessageEvent> = {
   },
   topicOf: ({ message }) => message.topic,
   placeOf: ({ message }) => message,
-  sizeOf: ({ message }) => smallEventBytes + message.body.length,
+  sizeOf: ({ token, message }) => smallEventBytes + token.length + message.body.length + lengthOf(message.headers),
   passes: (filter, { message }) => passesFilter(filter, message),
   isCovered: ({ message }, vector) => message.seq < (vector.get(message.origin) ?? 0),
   coversItself: () => true,
@@ -76,6 +76,10 @@ export const erasures: FeedKind<ErasureEvent> = {
   isCovered: ({ until }, vector) => until !== undefined && covers(vector, decodeToken(until)),
   coversItself: ({ token, until }) => token === until,
 };
+
+function lengthOf(headers: Message['headers']): number {
+  return Object.entries(headers).reduce((sum, [name, value]) => sum + name.length + value.length, 0);
+}
 
 /** A forged token can be full of invented origins. Drops those that the node has dropped from `next`, so that real ones fit. */
 function withRoom(since: Vector, next: string): Vector {

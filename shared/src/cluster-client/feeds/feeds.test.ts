@@ -5,6 +5,10 @@ import { encodeToken } from '../../contracts/consistency-token.ts';
 import { SeededRandom } from '../../ports/random.ts';
 import { Feeds } from './feeds.ts';
 import { ModelCluster } from './model-cluster.fixture.ts';
+import { PulledEvents } from './pulled-events.ts';
+
+const inventedOrigins = (count) =>
+  encodeToken(new Map(Array.from({ length: count }, (_, i) => [`a${i.toString(16).padStart(31, '0')}`, 1])));
 
 function start(t, maxSubscriptions = undefined) {
   const cluster = new ModelCluster(new SeededRandom(1), 1);
@@ -71,6 +75,35 @@ test('a subject with many reads does not delay another one', async (t) => {
   assert.ok(feeds.counts().behind > 100);
 });
 
+test('a subject whose reads wait at nodes does not delay another one', async (t) => {
+  t.mock.timers.enable({ apis: ['setTimeout'] });
+  const { cluster, subscribe, run } = start(t);
+  const sync = cluster.sync.bind(cluster);
+  cluster.sync = (identity, request) => (identity.subject === 'eve' ? new Promise(() => {}) : sync(identity, request));
+  cluster.publish({ topic: 'wanted' });
+  for (let i = 0; i < 10; i++) subscribe(`t${i}`, { since: 'AQAA', subject: 'eve' });
+  await run();
+  const { events } = subscribe('wanted', { since: 'AQAA' });
+  await run();
+  assert.equal(events.length, 1);
+});
+
+test('headers and tokens count for the pause of a consumer that takes nothing', async (t) => {
+  const large = Object.fromEntries(Array.from({ length: 30 }, (_, i) => [`h${i}`, 'x'.repeat(1_000)]));
+  for (const [headers, since] of [
+    [large, 'AQAA'],
+    [{}, inventedOrigins(1_000)],
+  ]) {
+    const { cluster, feeds, run } = start(t);
+    const identity = { subject: 'ada', scopes: ['messages:read'] };
+    void new PulledEvents((sink) => feeds.messages(identity, { topics: ['t'], since }, sink), undefined).next();
+    await run();
+    for (let i = 0; i < 50; i++) cluster.publish({ topic: 't', headers });
+    await run(100);
+    assert.equal(feeds.counts().paused, 1);
+  }
+});
+
 test('a slow subscriber gets about a MiB, and the rest after it resumes', async (t) => {
   const { cluster, subscribe, run } = start(t);
   for (let i = 0; i < 8; i++) cluster.publish({ topic: 't', body: 'x'.repeat(600_000) });
@@ -84,8 +117,7 @@ test('a slow subscriber gets about a MiB, and the rest after it resumes', async 
 
 test('a token that is full of invented origins gets its messages', async (t) => {
   const { cluster, subscribe, run } = start(t);
-  const invented = Array.from({ length: 1_024 }, (_, i) => [`a${i.toString(16).padStart(31, '0')}`, 1]);
-  const { events } = subscribe('t', { since: encodeToken(new Map(invented)) });
+  const { events } = subscribe('t', { since: inventedOrigins(1_024) });
   await run();
   cluster.publish({ topic: 't' });
   await run();

@@ -64,7 +64,9 @@ export class PulledEvents<Event extends MessageEvent | ErasureEvent>
   deliver(events: readonly Event[]): boolean {
     this.#wake?.();
     this.#deliveries.push(events);
-    for (const event of events) this.#bytes += 'message' in event ? messages.sizeOf(event) : smallEventBytes;
+    for (const event of events) {
+      this.#bytes += 'message' in event ? messages.sizeOf(event) : smallEventBytes + event.token.length;
+    }
     // A pause usually costs a read, so a short delay should not cause one.
     return this.#bytes < maxDeliveryBytes;
   }

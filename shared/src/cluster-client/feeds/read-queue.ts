@@ -1,5 +1,7 @@
 /** Reads that run at the same time. A few keep nodes busy; more would only make publishes wait behind them. */
 const maxRunning = 4;
+/** One subject leaves room for others, because its tokens can make each of its reads wait at a node. */
+const maxRunningPerSubject = maxRunning - 1;
 /** Milliseconds after which a read no longer counts as running. It is waiting for data that its node lacks, which others need not do. */
 const maxTurnMs = 1_000;
 
@@ -10,6 +12,8 @@ type Read = () => Promise<void>;
 export class ReadQueue {
   /** In the order of their next turns. A subscriber has at most one read here. */
   readonly #bySubject = new Map<string, Set<Read>>();
+  /** The subject of each running read. */
+  readonly #subjects: string[] = [];
   #running = 0;
   /** Reads that have begun so far. */
   started = 0;
@@ -23,24 +27,29 @@ export class ReadQueue {
   async #work(): Promise<void> {
     this.#running++;
     await Promise.resolve();
-    for (let read = this.#next(); read !== undefined; read = this.#next()) {
+    for (let next = this.#next(); next !== undefined; next = this.#next()) {
+      const { subject, read } = next;
       this.started++;
+      this.#subjects.push(subject);
       const { promise: turn, resolve } = Promise.withResolvers<void>();
       const timer = setTimeout(resolve, maxTurnMs).unref();
       await Promise.race([read(), turn]);
       clearTimeout(timer);
+      this.#subjects.splice(this.#subjects.indexOf(subject), 1);
     }
     this.#running--;
   }
 
-  #next(): Read | undefined {
-    const [turn] = this.#bySubject;
+  #next(): { readonly subject: string; readonly read: Read } | undefined {
+    const hasRoom = (subject: string): boolean =>
+      this.#subjects.filter((one) => one === subject).length < maxRunningPerSubject;
+    const turn = this.#bySubject.entries().find(([subject]) => hasRoom(subject));
     if (turn === undefined) return undefined;
     const [subject, reads] = turn;
     const [read] = reads;
     if (read !== undefined) reads.delete(read);
     this.#bySubject.delete(subject);
     if (reads.size > 0) this.#bySubject.set(subject, reads);
-    return read;
+    return read && { subject, read };
   }
 }
