@@ -1,8 +1,11 @@
-import type { GrapevineError } from '../client-error.ts';
+import { GrapevineError } from '../client-error.ts';
 import { documents } from '../documents.ts';
 import type { Subscription } from '../reading/subscriptions.ts';
 import { unlessAborted } from '../transport/retry.ts';
 import { resubscribe, type Transports } from './resubscribe.ts';
+
+/** Characters of JSON above which no server accepts a body or state. A far larger one would make it close the WebSocket. */
+const maxJsonLength = 65_536;
 
 /** A message that is not stored. */
 export interface Signal<Body = unknown> {
@@ -58,7 +61,9 @@ export function readSignals<Body>(
   return Object.assign(signals, { ready });
 }
 
-/** Returns a copy of a value as JSON has it. Throws `TypeError` here, instead of later on a connection that others share. */
+/** Returns a copy of a value as JSON has it. Throws `TypeError` and `PAYLOAD_TOO_LARGE` here, instead of later on a connection that others share. */
 export function asJson(value: unknown): unknown {
-  return JSON.parse(JSON.stringify(value) ?? 'null');
+  const text = JSON.stringify(value) ?? 'null';
+  if (text.length <= maxJsonLength) return JSON.parse(text);
+  throw new GrapevineError('PAYLOAD_TOO_LARGE', `A signal or state of ${text.length} characters of JSON is too large.`);
 }

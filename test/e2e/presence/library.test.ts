@@ -89,3 +89,14 @@ test('refused calls throw their errors, and leave the member and its connection 
   await client.presence('cellar', { state: 'bob' });
   await shows(ada, 'ada', 'bob');
 });
+
+test('a signal or state that is larger than a message of the WebSocket fails alone', async () => {
+  const client = clientAt(cluster.gateway);
+  const presence = await client.presence('large', { state: 'here' });
+  const large = 'x'.repeat(3 * 1024 * 1024);
+  await Promise.all([
+    assert.rejects(client.signal('large', large), { code: 'PAYLOAD_TOO_LARGE' }),
+    assert.rejects(presence.update(large), { code: 'PAYLOAD_TOO_LARGE' }),
+    client.signal('large', 'small'),
+  ]);
+});
