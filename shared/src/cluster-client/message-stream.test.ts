@@ -92,12 +92,11 @@ test('ends without an error when the caller’s signal is aborted', async () => 
   await until(() => under.cluster.nodes[0]?.openStreams === 0);
 });
 
-test('throws FORBIDDEN for a caller that may not read', async () => {
+test('throws FORBIDDEN for a caller that may not read, and then has ended', async () => {
   await using under = await startClient(1);
-  const stranger = { identity: { subject: 'eve', scopes: [] } };
-  await assert.rejects(under.client.stream(stranger, { topics: ['t'], since: 'AQAA' }).next(), (error) => {
-    return error instanceof GrapevineError && error.code === 'FORBIDDEN';
-  });
+  const stream = under.client.stream({ identity: { subject: 'eve', scopes: [] } }, { topics: ['t'], since: 'AQAA' });
+  await assert.rejects(stream.next(), { code: 'FORBIDDEN' });
+  assert.equal((await stream.next()).done, true);
 });
 
 test('throws UNAVAILABLE if no stream can be opened within the timeout', async () => {

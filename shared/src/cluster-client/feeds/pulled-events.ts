@@ -1,4 +1,4 @@
-import type { GrapevineError } from '../../errors/grapevine-error.ts';
+import { type GrapevineError, toGrapevineError } from '../../errors/grapevine-error.ts';
 import { messages, smallEventBytes } from './feed-kinds.ts';
 import { maxDeliveryBytes } from './read-page.ts';
 import type { ErasureEvent, MessageEvent, Sink, Subscription } from './subscription.ts';
@@ -86,7 +86,12 @@ export class PulledEvents<Event extends MessageEvent | ErasureEvent>
   #untilDelivery(): Promise<void> | undefined {
     if (this.#isEnded || this.#signal?.aborted === true) return undefined;
     if (this.#subscription === undefined) {
-      this.#subscription = this.#subscribe(this);
+      try {
+        this.#subscription = this.#subscribe(this);
+      } catch (error) {
+        this.fail(toGrapevineError(error));
+        return undefined;
+      }
       this.#signal?.addEventListener('abort', this);
     }
     return new Promise((resolve) => {
