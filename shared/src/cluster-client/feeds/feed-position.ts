@@ -5,6 +5,8 @@ import type { FeedEvent } from './subscription.ts';
 
 /** Topics whose last messages are remembered, about 400 bytes each. If there are more, all are forgotten, which costs reads. */
 const maxTopics = 50_000;
+/** Origins that a subscriber's token may name although the feed has not seen them. Each makes every event of that subscriber more expensive. */
+export const maxUnknownOrigins = 100;
 
 /**
  * How far a feed has got, and which topics had events on the way. That tells whether a subscriber with an older token has missed anything.
@@ -59,6 +61,11 @@ export class FeedPosition<Event extends FeedEvent> {
       }
     }
     return required;
+  }
+
+  /** Whether `token` names too many origins that the feed has not seen. A node drops those of closed logs; others are probably invented. */
+  isFarBehind(token: string): boolean {
+    return [...decodeToken(token).keys()].filter((origin) => !this.#vector.has(origin)).length > maxUnknownOrigins;
   }
 
   /** Returns false if the event does not say where it is in the logs. */

@@ -5,7 +5,7 @@ import type { Identity } from '../../identity/identity.ts';
 import type { TopicAccess } from '../../identity/topic-access.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { FeedKind } from './feed-kinds.ts';
-import { FeedPosition } from './feed-position.ts';
+import { FeedPosition, maxUnknownOrigins } from './feed-position.ts';
 import type { FeedSource } from './feed-source.ts';
 import { Lead } from './lead.ts';
 import { maxDeliveryBytes, type Page, readPage } from './read-page.ts';
@@ -232,7 +232,7 @@ export class Feed<Event extends FeedEvent> {
     const position = this.#run?.position;
     if (position === undefined) {
       this.#starting.add(subscriber);
-    } else if (this.isCoveredBy(subscriber.token, subscriber.topics)) {
+    } else if (this.isCoveredBy(subscriber.token, subscriber.topics) && !position.isFarBehind(subscriber.token)) {
       this.#join(subscriber, position.uncovered, { from: position.token, to: position.token, leads: new Map() });
     } else {
       this.#queueRead(subscriber);
@@ -277,6 +277,9 @@ export class Feed<Event extends FeedEvent> {
     try {
       const page = await this.#readCovering(first, encodeToken(position.required(first.topics)), run);
       const canJoin = !page.more && run === this.#run && recording.bytes <= maxDeliveryBytes;
+      if (!page.more && position.isFarBehind(page.token)) {
+        throw new GrapevineError('NOT_YET', `The token names more than ${maxUnknownOrigins} logs that the node lacks.`);
+      }
       const step = { from, to: position.token, leads: new Map() };
       for (const reader of readers) {
         if (!this.#deliverPage(reader, page)) continue;

@@ -16,9 +16,10 @@ function start(t, maxSubscriptions = undefined) {
   t.after(() => feeds.stop());
   const subscribe = (topic, { since = cluster.tokenOfAnyNode(), subject = 'ada', wantsMore = true } = {}) => {
     const events = [];
-    const sink = { deliver: (more) => events.push(...more) > 0 && wantsMore, fail: () => {} };
+    const errors = [];
+    const sink = { deliver: (more) => events.push(...more) > 0 && wantsMore, fail: ({ code }) => errors.push(code) };
     const subscription = feeds.messages({ subject, scopes: ['messages:read'] }, { topics: [topic], since }, sink);
-    return { events, subscription };
+    return { events, errors, subscription };
   };
   const run = async (steps = 50) => {
     for (let step = 0; step < steps; step++) {
@@ -90,16 +91,16 @@ test('a subject whose reads wait at nodes does not delay another one', async (t)
 
 test('headers and tokens count for the pause of a consumer that takes nothing', async (t) => {
   const large = Object.fromEntries(Array.from({ length: 30 }, (_, i) => [`h${i}`, 'x'.repeat(1_000)]));
-  for (const [headers, since] of [
-    [large, 'AQAA'],
-    [{}, inventedOrigins(1_000)],
+  for (const [headers, since, count] of [
+    [large, 'AQAA', 50],
+    [{}, inventedOrigins(100), 400],
   ]) {
     const { cluster, feeds, run } = start(t);
     const identity = { subject: 'ada', scopes: ['messages:read'] };
     void new PulledEvents((sink) => feeds.messages(identity, { topics: ['t'], since }, sink), undefined).next();
     await run();
-    for (let i = 0; i < 50; i++) cluster.publish({ topic: 't', headers });
-    await run(100);
+    for (let i = 0; i < count; i++) cluster.publish({ topic: 't', headers });
+    await run(2 * count);
     assert.equal(feeds.counts().paused, 1);
   }
 });
@@ -115,13 +116,14 @@ test('a slow subscriber gets about a MiB, and the rest after it resumes', async 
   }
 });
 
-test('a token that is full of invented origins gets its messages', async (t) => {
+test('a token with unknown origins gets its messages, unless there are so many that each message would be expensive', async (t) => {
   const { cluster, subscribe, run } = start(t);
-  const { events } = subscribe('t', { since: inventedOrigins(1_024) });
+  const [few, many] = [100, 101].map((count) => subscribe('t', { since: inventedOrigins(count) }));
   await run();
   cluster.publish({ topic: 't' });
   await run();
-  assert.equal(events.length, 1);
+  assert.deepEqual([few.events.length, few.errors], [1, []]);
+  assert.deepEqual([many.events.length, many.errors], [0, ['NOT_YET']]);
 });
 
 test('refuses subscriptions above the limit, with an invalid token, and after the stop', (t) => {
