@@ -55,7 +55,7 @@ async function* withHeartbeats(
       const heartbeat = new Promise<string>((resolve) => {
         wake = resolve;
       });
-      const step = closing.aborted ? since : await Promise.race([next, heartbeat]);
+      const step = await Promise.race([next, closing.aborted ? since : heartbeat]);
       if (closing.aborted) throw stopping();
       if (typeof step === 'string') {
         yield [{ token: step }];
