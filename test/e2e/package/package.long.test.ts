@@ -40,10 +40,7 @@ test("the package installs the native code of the lmdb version that it contains,
   const manifestOf = async (path: string): Promise<Manifest> => JSON.parse(await readFile(join(root, path), 'utf8'));
   const { dependencies, optionalDependencies = {} } = await manifestOf('package.json');
   const lmdb = await manifestOf('node_modules/lmdb/package.json');
-  const { 'sodium-native': _, ...ofLmdb } = optionalDependencies;
-  const { packages } = JSON.parse(await readFile(join(root, 'package-lock.json'), 'utf8'));
-  assert.equal(packages['node_modules/sodium-native'].hasInstallScript, undefined);
-  for (const [name, version] of Object.entries(ofLmdb)) {
+  for (const [name, version] of Object.entries(optionalDependencies)) {
     assert.equal(lmdb.optionalDependencies?.[name], version, name);
   }
   assert.equal(dependencies, undefined, 'a dependency with an install script stops pnpm');

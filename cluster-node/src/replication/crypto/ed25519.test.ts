@@ -5,7 +5,6 @@ import { type Head, headBytes, nobleHeadVerifier, type SignedHead } from '@grape
 import { ED25519_TORSION_SUBGROUP, ed25519 } from '@noble/curves/ed25519.js';
 import { bytesToNumberLE, numberToBytesLE } from '@noble/curves/utils.js';
 import { generateOriginKey, nodeHeadVerifier, signerFromKey, verifyOnOtherThread } from './ed25519.ts';
-import { libsodium } from './libsodium.ts';
 
 const verifiers = { nodeHeadVerifier, nobleHeadVerifier };
 const signer = signerFromKey(generateOriginKey());
@@ -63,16 +62,7 @@ test('both verifiers accept a signed head and reject every change to it', () => 
   }
 });
 
-test('signatures are the same with and without libsodium', () => {
-  assert.notEqual(libsodium, null);
-  const secret = generateOriginKey();
-  assert.equal(
-    signerFromKey(secret).sign(headBytes(head)).toHex(),
-    signerFromKey(secret, null).sign(headBytes(head)).toHex(),
-  );
-});
-
-test('signatures with points of small order, about which libraries disagree, are judged as by node:crypto alone', async () => {
+test('signatures with points of small order, about which libraries disagree, are judged alike on every thread', async () => {
   const { Point, utils } = ed25519;
   const secret = new Uint8Array(32);
   const { origin, publicKey } = signerFromKey(secret);

@@ -1,7 +1,4 @@
-/**
- * Signatures of origins. libsodium takes half the time of node:crypto, which is more than ten times faster than the implementation for browsers.
- * Nodes make and accept the same signatures with and without libsodium.
- */
+/** Signatures of origins by node:crypto, which is more than ten times faster than the implementation for browsers. */
 import { createPrivateKey, createPublicKey, generateKeyPairSync, type KeyObject, sign, verify } from 'node:crypto';
 import { equalBytes } from '@grapevine/shared/log/bytes.ts';
 import {
@@ -11,12 +8,8 @@ import {
   originIdOf,
   type SignedHead,
 } from '@grapevine/shared/log/head.ts';
-import { pooledBytes } from '@grapevine/shared/log/pooled-bytes.ts';
 import { LRUCache } from 'lru-cache';
-import { libsodium } from './libsodium.ts';
 import { sha256 } from './node-tree-hash.ts';
-
-const signatureBytes = 64;
 
 /** Generates the key of a new origin: the 32-byte secret of RFC 8032. */
 export function generateOriginKey(): Uint8Array {
@@ -24,20 +17,10 @@ export function generateOriginKey(): Uint8Array {
 }
 
 /** Creates the signer of an origin from its 32-byte secret. Throws if the secret is invalid. */
-export function signerFromKey(secret: Uint8Array, library = libsodium): HeadSigner {
+export function signerFromKey(secret: Uint8Array): HeadSigner {
   const privateKey = createPrivateKey({ key: secret, format: 'raw-private', asymmetricKeyType: 'ed25519' });
   const publicKey = createPublicKey(privateKey).export({ format: 'raw-public' });
-  const keyPair = Uint8Array.of(...secret, ...publicKey);
-  return {
-    origin: originIdOf(publicKey, sha256),
-    publicKey,
-    sign(bytes) {
-      if (library === null) return sign(null, bytes, privateKey);
-      const signature = pooledBytes(signatureBytes);
-      library.crypto_sign_detached(signature, bytes, keyPair);
-      return signature;
-    },
-  };
+  return { origin: originIdOf(publicKey, sha256), publicKey, sign: (bytes) => sign(null, bytes, privateKey) };
 }
 
 /** Checks the signature, and that the public key belongs to the origin. */
@@ -45,11 +28,7 @@ export const nodeHeadVerifier: HeadVerifier = {
   verify(head) {
     try {
       const key = originKeyOf(head);
-      const { publicKey, signature } = head;
-      if (key === undefined || signature.length !== signatureBytes) return false;
-      const bytes = headBytes(head);
-      // Only libsodium rejects points of small order, so node:crypto has the last word.
-      return libsodium?.crypto_sign_verify_detached(signature, bytes, publicKey) || verify(null, bytes, key, signature);
+      return key !== undefined && verify(null, headBytes(head), key, head.signature);
     } catch {
       return false;
     }
