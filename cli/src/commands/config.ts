@@ -32,6 +32,8 @@ export function addConfig(program: Command, context: Context, setExitCode: SetEx
     .description('Print the JSON Schema of the configuration, for editors.')
     .addHelpText('after', '\nExample:\n  grapevine config schema > grapevine.schema.json')
     .action(() => {
-      context.stdout.write(`${JSON.stringify(z.toJSONSchema(configSchema, { io: 'input' }), undefined, 2)}\n`);
+      // The headers of a filter are checked by a function, which JSON Schema cannot express.
+      const schema = z.toJSONSchema(configSchema, { io: 'input', unrepresentable: 'any' });
+      context.stdout.write(`${JSON.stringify(schema, undefined, 2)}\n`);
     });
 }

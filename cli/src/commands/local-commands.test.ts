@@ -104,6 +104,7 @@ test('config schema describes every option', async () => {
     'bffWeb',
     'bffMobile',
     'bffService',
+    'presence',
     'gateway',
     'webhooks',
     'bridge',

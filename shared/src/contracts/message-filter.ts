@@ -3,19 +3,11 @@ import { z } from 'zod';
 import { entryLimits, headerName } from '../log/entry.ts';
 import { expected } from './expected.ts';
 import { fieldText } from './field-text.ts';
+import { fewHeaders } from './message.ts';
 
 /** Size of a filter as JSON, in bytes of UTF-8. In the URL of a request to a node it can be three times as long. */
 export const maxFilterBytes = 1_024;
 
-/** `z.record` silently drops the name `__proto__`, which would widen the filter. */
-const plainHeaders = z.custom<Record<string, unknown>>(
-  (value) =>
-    typeof value === 'object' &&
-    value !== null &&
-    !Object.hasOwn(value, '__proto__') &&
-    Object.keys(value).length <= entryLimits.headers,
-  expected(`an object of at most ${entryLimits.headers} headers, none of them named __proto__`),
-);
 const headerNameSchema = z.string().regex(headerName, expected('a lower-case header name'));
 
 /** A message passes if it has all of these values. Its other headers do not matter. */
@@ -23,7 +15,7 @@ export const messageFilterSchema = z
   .strictObject({
     key: fieldText(1, entryLimits.key).optional(),
     author: fieldText(1, entryLimits.author).optional(),
-    headers: plainHeaders
+    headers: fewHeaders
       .pipe(z.record(headerNameSchema, fieldText(0, entryLimits.headerValue)))
       .meta({ type: 'object', additionalProperties: { type: 'string' } })
       .optional(),

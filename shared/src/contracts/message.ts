@@ -15,7 +15,7 @@ const textSchema = z.string().refine(wellFormed, 'expected well-formed Unicode, 
 const { headers: maxHeaders, headerValue: maxHeaderValue } = entryLimits;
 
 // Limits the number before the schema checks each header: the schema reports every invalid one, and hundreds of thousands overflow its stack.
-const fewHeaders = z.custom<Record<string, unknown>>(
+export const fewHeaders = z.custom<Record<string, unknown>>(
   (value) =>
     typeof value === 'object' &&
     value !== null &&
