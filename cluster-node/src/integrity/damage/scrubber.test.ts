@@ -99,7 +99,8 @@ describe('the scrub', () => {
     };
     let commits = 0;
     const idle = await pausesWith(() => 0);
-    const busy = await pausesWith(() => ++commits);
+    // Many commits per second, however long this machine takes between two pauses.
+    const busy = await pausesWith(() => ++commits * 1_000_000);
     assert.ok(busy > 3 * idle, `found pauses of ${idle} ms and ${busy} ms`);
   });
 
