@@ -10,7 +10,15 @@ export interface TestFiles {
 }
 
 /** The folders of test/e2e whose files take longest. Started last, they would leave a core idle. */
-const longest = ['previous-release', 'several-machines', 'package', 'console', 'examples', 'operators', 'catch-up'];
+const longest = [
+  'queue-chaos',
+  'subscriptions',
+  'previous-release',
+  'several-machines',
+  'package',
+  'console',
+  'examples',
+];
 
 /** `long`: the files named `*.long.test.ts`. `short`: all other `*.test.ts` files. */
 export type Suite = 'short' | 'long';
@@ -22,9 +30,9 @@ export function findTestFiles(suite: Suite, filters: readonly string[]): TestFil
     .filter((file) => filters.length === 0 || filters.some((filter) => file.includes(filter)))
     .sort();
   const isEndToEnd = (file: string): boolean => file.startsWith(join('test', 'e2e'));
-  const isLong = (file: string): boolean => longest.some((folder) => file.startsWith(join('test/e2e', folder, '/')));
+  const inFolder = (folder: string): string[] => files.filter((file) => file.startsWith(join('test/e2e', folder, '/')));
   return {
     unit: files.filter((file) => !isEndToEnd(file)),
-    endToEnd: [...files.filter(isLong), ...files.filter((file) => isEndToEnd(file) && !isLong(file))],
+    endToEnd: [...new Set([...longest.flatMap(inFolder), ...files.filter(isEndToEnd)])],
   };
 }
