@@ -213,8 +213,8 @@ describe('identical reads', () => {
     first.leave();
     second.leave();
     await until('the upstream sees it', () => gateway.web.aborted() > aborted, patientMs);
-    gateway.web.respondWith(response({}, 'anew'));
-    assert.equal((await ask(`${gateway.url}/open/deserted`)).body, 'anew');
+    gateway.web.respondWith(response({}, 'second'));
+    assert.equal((await ask(`${gateway.url}/open/deserted`)).body, 'second');
   });
 
   test('a response requested before a write is neither stored nor shared afterwards', async () => {

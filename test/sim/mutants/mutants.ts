@@ -346,7 +346,7 @@ export const mutants: readonly Mutant[] = [
     caughtBy: { test: `${core}/rounds.test.ts` },
   },
   {
-    name: 'goes on resting after a commit',
+    name: 'keeps resting after a commit',
     patches: [
       {
         file: `${core}/gossip.ts`,
