@@ -61,7 +61,8 @@ export function webSocketOf({ gateway, tokens }: Access): Transport {
   return {
     name: 'graphql-ws',
     subscribe: (variables) => client.iterate({ query, variables }),
-    dispose: () => void client.dispose(),
+    // graphql-ws rejects this if a handshake is in progress and then fails, as it does while bff-web restarts.
+    dispose: () => void Promise.resolve(client.dispose()).catch(() => undefined),
   };
 }
 
