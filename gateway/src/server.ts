@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto';
+import { allRoutes } from '@grapevine/shared/config/all-routes.ts';
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import { watchCertificateExpiry } from '@grapevine/shared/http/certificate-expiry.ts';
 import { listen } from '@grapevine/shared/http/listen.ts';
@@ -266,7 +267,7 @@ async function openGeneration(
   const routes = new RouteTable(config, { development });
   const { retry, breaker, ejection, healthCheck } = config;
   const times = { connectMs: config.upstreamTimeoutMs, maxInFlight: config.upstreamMaxInFlight };
-  const http2Upstreams = config.routes.flatMap(({ engine, upstream }) =>
+  const http2Upstreams = allRoutes(config).flatMap(({ engine, upstream }) =>
     engine === 'http2' && upstream !== undefined ? [upstream] : [],
   );
   const poolOptions = { ...times, retry, breaker, ejection, healthCheck, http2Upstreams };
@@ -287,7 +288,7 @@ async function openGeneration(
   const signer = new IdentitySigner(dependencies.edgeKeys, 'bff', clock);
   const forwarder = new Forwarder(upstreams, signer, config, clock);
   // Cached responses remain valid only while routes and upstreams stay the same.
-  const cacheKey = JSON.stringify([config.cache, config.routes, config.upstreams, poolOptions]);
+  const cacheKey = JSON.stringify([config.cache, allRoutes(config), config.upstreams, poolOptions]);
   const makeCache = (): ResponseCache =>
     new ResponseCache(config.cache, clock, notify && { id: hash('sha256', cacheKey), notify });
   const cache = resources.use(shared.caches.acquire(cacheKey, makeCache)).value;

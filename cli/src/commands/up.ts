@@ -1,5 +1,6 @@
 import { readdir } from 'node:fs/promises';
 import { resolve } from 'node:path';
+import { replacesBuiltInRoutes } from '@grapevine/shared/config/all-routes.ts';
 import { loadConfig } from '@grapevine/shared/config/load.ts';
 import { SystemdNotifier } from '@grapevine/shared/process/systemd.ts';
 import type { Command } from 'commander';
@@ -16,6 +17,9 @@ import { programName } from '../typed-command.ts';
 
 /** With three nodes, the cluster shows how replicas behave. */
 const defaultNodes = 3;
+
+const routesNotice =
+  'grapevine: gateway.routes replaces the built-in routes of the APIs and the console. To keep them, list your routes under gateway.extraRoutes.\n';
 
 interface UpOptions extends DataDirOptions {
   readonly nodes?: number;
@@ -63,6 +67,7 @@ Examples:
     if (isSingle && servicesHere === undefined) throw new Error('--single needs the program cli/src/single-main.ts');
     const configFile = options.config === undefined ? undefined : resolve(host.cwd(), options.config);
     const config = loadConfig({ file: configFile, environment: host.env });
+    if (replacesBuiltInRoutes(config.gateway)) stderr.write(routesNotice);
     const createPart = servicesHere?.(configFile) ?? childProcesses(commandOf(context, configFile));
     const console = options.json === true ? jsonConsole(stdout) : textConsole(stdout, programName(host));
     const environment = { NODE_COMPILE_CACHE: compileCacheOf(root), ...host.env };

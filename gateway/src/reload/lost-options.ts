@@ -17,6 +17,7 @@ const guarded = [
   'gateway.rateLimit.principal',
   'gateway.rateLimit.address',
   'gateway.routes',
+  'gateway.extraRoutes',
   'gateway.upstreams.web',
   'gateway.upstreams.mobile',
 ];
@@ -28,8 +29,11 @@ const guardedSections = [
   'gateway.ipAccess',
   'gateway.rateLimit',
   'gateway.routes',
+  'gateway.extraRoutes',
   'gateway.upstreams',
 ];
+
+const routeLists = ['gateway.routes', 'gateway.extraRoutes'];
 
 /** A configuration before defaults are added. */
 export interface WrittenConfig {
@@ -73,7 +77,7 @@ function isWithin(path: string, option: string): boolean {
 
 /** Whether `options` has a value for `path`. For anything inside a list, it is enough that the list exists. */
 function isSet(options: unknown, path: string, option: string): boolean {
-  const steps = option === 'gateway.routes' ? option.split('.') : path.split('.');
+  const steps = routeLists.includes(option) ? option.split('.') : path.split('.');
   let at = options;
   for (const step of steps) {
     if (Array.isArray(at)) return true;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { loadConfig } from '@grapevine/shared/config/load.ts';
-import { type GatewayRouteConfig, routes } from '@grapevine/shared/config/route-schema.ts';
+import { type GatewayRouteConfig, routeList } from '@grapevine/shared/config/route-schema.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { EdgeRequest } from '../request-context.ts';
 import { RouteTable } from './route-table.ts';
@@ -15,7 +15,7 @@ const { upstreams } = loadConfig({ environment: {} }).gateway;
 function finder(...settings: object[]): (url: string, method?: string, headers?: object) => string {
   const input = settings.map((one) => ({ upstream: 'web', scopes: 'public', ...one }));
   const table = new RouteTable(
-    { routes: routes.parse(input) as GatewayRouteConfig[], upstreams },
+    { routes: routeList.parse(input) as GatewayRouteConfig[], extraRoutes: [], upstreams },
     { development: false },
   );
   const find = (url: string, method: string, headers: object): string => {
@@ -99,5 +99,5 @@ test('only the built-in routes for short calls use dispatch; the routes of users
   }
   for (const url of ['/console/', '/mobile/v1/docs', '/mobile/v1/sync']) assert.equal(engineOf(url), 'proxy', url);
   assert.equal(engineOf('/web/graphql', { accept: 'text/event-stream' }), 'proxy');
-  assert.equal(routes.parse([{ name: 'own', path: '/**', upstream: 'web', scopes: 'public' }])[0].engine, 'proxy');
+  assert.equal(routeList.parse([{ name: 'own', path: '/**', upstream: 'web', scopes: 'public' }])[0].engine, 'proxy');
 });

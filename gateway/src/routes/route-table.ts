@@ -1,3 +1,4 @@
+import { allRoutes } from '@grapevine/shared/config/all-routes.ts';
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import { LRUCache } from 'lru-cache';
 import type { EdgeRequest } from '../request-context.ts';
@@ -21,18 +22,20 @@ const maxKnownPaths = 1_000;
 const knownTargetLength = 512;
 
 /** The parts of the gateway's configuration on which its routes depend. */
-export type RouteTableConfig = Pick<GatewayConfig, 'routes' | 'upstreams'>;
+export type RouteTableConfig = Pick<GatewayConfig, 'routes' | 'extraRoutes' | 'upstreams'>;
 
-/** The routes, in the order of the configuration. */
+/** The routes, in the order in which they are matched. */
 export class RouteTable {
   readonly routes: readonly Route[];
   readonly #known = new LRUCache<string, KnownPath>({ max: maxKnownPaths });
 
-  constructor({ routes, upstreams }: RouteTableConfig, options: { readonly development: boolean }) {
+  constructor(config: RouteTableConfig, options: { readonly development: boolean }) {
+    const routes = allRoutes(config);
+    const claimHeaderNames = routes.flatMap(({ claimHeaders }) => Object.keys(claimHeaders));
     this.routes = routes
       .filter(({ developmentOnly }) => options.development || !developmentOnly)
-      .filter(({ optional, upstream = '' }) => !optional || Object.hasOwn(upstreams, upstream))
-      .map((config) => new Route(config));
+      .filter(({ optional, upstream = '' }) => !optional || Object.hasOwn(config.upstreams, upstream))
+      .map((route) => new Route(route, { isExtra: config.extraRoutes.includes(route), claimHeaderNames }));
   }
 
   /**

@@ -1,13 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type GatewayRouteConfig, routes } from '@grapevine/shared/config/route-schema.ts';
+import { gateway } from '@grapevine/shared/config/gateway-schema.ts';
+import { type GatewayRouteConfig, routeList } from '@grapevine/shared/config/route-schema.ts';
 import { pathSegments } from './request-target.ts';
 import { Route } from './route.ts';
 
 /** A route with the minimum settings and these. */
 function route(settings: object): Route {
   const input = { name: 'x', path: '/**', upstream: 'web', scopes: 'public', ...settings };
-  const [config] = routes.parse([input]) as [GatewayRouteConfig];
+  const [config] = routeList.parse([input]) as [GatewayRouteConfig];
   return new Route(config);
 }
 
@@ -107,7 +108,7 @@ test('invalid configurations', () => {
     [{ redirect: '//evil.example/', upstream: undefined }, /path of this site/],
     [{ redirect: '/\\evil.example/', upstream: undefined }, /path of this site/],
     [{ scopes: { read: 'messages:read' } }, /write/],
-    [{ scopes: { read: 'root', write: 'root' } }, /scopes/],
+    [{ scopes: { read: 'messages:root', write: 'messages:root' } }, /scopes/],
     [{ methods: ['TRACE'] }, /methods/],
     [{ rate: { perSecond: 2, burst: 1 } }, /at least as many/],
     [{ requestHeaders: { set: { 'grapevine-identity': 'x' } } }, /cannot be rewritten/],
@@ -119,5 +120,5 @@ test('invalid configurations', () => {
   ];
   for (const [settings, reason] of cases) assert.throws(() => route(settings), reason, JSON.stringify(settings));
   const twice = { name: 'x', path: '/', upstream: 'web', scopes: 'public' } as const;
-  assert.throws(() => routes.parse([twice, twice]), /two routes are called x/);
+  assert.throws(() => gateway.parse({ routes: [twice, twice] }), /two routes are called x/);
 });

@@ -1,6 +1,5 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import type { GatewayRouteConfig } from '@grapevine/shared/config/route-schema.ts';
-import type { Scope } from '@grapevine/shared/identity/scopes.ts';
 import type { Engine } from '../upstreams/upstream.ts';
 
 /** Insignificant end of a host name: a port, and before it the dot of the DNS root (RFC 3986 section 3.2.2). */
@@ -15,6 +14,14 @@ export interface HeaderRules {
   readonly dropped: ReadonlySet<string>;
 }
 
+/** What a route needs to know about the list that it is in. */
+interface RoutePlace {
+  /** Whether it is one of `gateway.extraRoutes`. */
+  readonly isExtra?: boolean;
+  /** The headers in which any route passes claims. An upstream cannot tell by which route a request came, so no route forwards them. */
+  readonly claimHeaderNames?: readonly string[];
+}
+
 /** A configured route, prepared for matching. */
 export class Route {
   readonly config: GatewayRouteConfig;
@@ -22,6 +29,7 @@ export class Route {
   readonly engine: Engine;
   readonly upstream: string | undefined;
   readonly isPublic: boolean;
+  readonly isExtra: boolean;
   /** Header rules for its requests and responses; undefined when there are none. */
   readonly requestRules: HeaderRules | undefined;
   readonly responseRules: HeaderRules | undefined;
@@ -34,15 +42,16 @@ export class Route {
   readonly #conditions: readonly ((headers: IncomingHttpHeaders) => boolean)[];
   readonly #literalSegments: number;
   /** By configured method. */
-  readonly #scopes: ReadonlyMap<string, readonly Scope[]>;
+  readonly #scopes: ReadonlyMap<string, readonly string[]>;
 
-  constructor(config: GatewayRouteConfig) {
+  constructor(config: GatewayRouteConfig, { isExtra = false, claimHeaderNames = [] }: RoutePlace = {}) {
     this.config = config;
+    this.isExtra = isExtra;
     this.name = config.name;
     this.engine = config.engine;
     this.upstream = config.upstream;
     this.isPublic = config.scopes === 'public';
-    this.requestRules = headerRules(config.requestHeaders);
+    this.requestRules = headerRules(config.requestHeaders, claimHeaderNames);
     this.responseRules = headerRules(config.answerHeaders);
     this.versionHeaders = versionHeaders(config);
     this.methods = new Set(config.methods.flatMap((method) => (method === 'GET' ? ['GET', 'HEAD'] : [method])));
@@ -83,8 +92,8 @@ export class Route {
     return segments.every((segment, position) => !segment.includes('/') || isParameter(this.#segments[position]));
   }
 
-  /** Returns the scopes of which a method requires one; none if it requires no token. */
-  scopesFor(method: string): readonly Scope[] {
+  /** Returns the scopes of which a method requires one; none if the route is public or accepts every caller. */
+  scopesFor(method: string): readonly string[] {
     return this.#scopes.get(method) ?? scopesOf(this.config, method);
   }
 
@@ -107,8 +116,8 @@ export class Route {
   }
 }
 
-function scopesOf({ scopes }: GatewayRouteConfig, method: string): readonly Scope[] {
-  if (scopes === 'public') return [];
+function scopesOf({ scopes }: GatewayRouteConfig, method: string): readonly string[] {
+  if (scopes === 'public' || scopes === 'authenticated') return [];
   const own = scopes[method as keyof typeof scopes] ?? (method === 'HEAD' ? scopes.GET : undefined);
   return [own ?? (safeMethods.includes(method) ? scopes.read : scopes.write)].flat();
 }
@@ -143,8 +152,11 @@ function conditionOn(name: string, condition: Condition): (headers: IncomingHttp
   return (headers) => headers[name]?.includes(condition.contains) === true;
 }
 
-function headerRules({ set, remove }: GatewayRouteConfig['requestHeaders']): HeaderRules | undefined {
-  const dropped = new Set([...remove, ...Object.keys(set)]);
+function headerRules(
+  { set, remove }: GatewayRouteConfig['requestHeaders'],
+  reserved: readonly string[] = [],
+): HeaderRules | undefined {
+  const dropped = new Set([...remove, ...reserved, ...Object.keys(set)]);
   return dropped.size === 0 ? undefined : { set: Object.entries(set).flat(), dropped };
 }
 

@@ -1,5 +1,6 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { hasScope, requireScope } from '@grapevine/shared/identity/identity.ts';
+import { hasScope, type Identity } from '@grapevine/shared/identity/identity.ts';
+import { scopes as builtInScopes } from '@grapevine/shared/identity/scopes.ts';
 import type { Step } from '../request-context.ts';
 
 /** Requires a scope that the route defines for this method. */
@@ -13,10 +14,16 @@ export function authorize(): Step {
     if (identity === undefined) {
       throw new GrapevineError('UNAUTHENTICATED', 'Send a token in the header Authorization: Bearer <token>.');
     }
-    if (scopes.some((one) => hasScope(identity, one))) return next();
+    if (scopes.some((one) => holds(identity, one))) return next();
     context.setResponseHeader('www-authenticate', challenge(scope));
-    requireScope(identity, ...scopes);
+    const found = identity.scopes.join(' ') || 'none';
+    throw new GrapevineError('FORBIDDEN', `This requires the scope ${scopes.join(' or ')}; found: ${found}.`);
   };
+}
+
+function holds(identity: Identity, scope: string): boolean {
+  const builtIn = builtInScopes.find((one) => one === scope);
+  return builtIn !== undefined && hasScope(identity, builtIn);
 }
 
 /** RFC 6750 section 3.1. */

@@ -9,15 +9,15 @@ import type { RequestContext, Step } from '../request-context.ts';
  */
 export function cors(config: CorsConfig | undefined): Step | undefined {
   if (config === undefined) return undefined;
-  const origins = new Set(config.origins);
-  const isOpen = origins.has('*');
+  const isOpen = config.origins.includes('*');
+  const isListed = originMatcher(config.origins);
   return ({ context, headers, method }, response, next) => {
     // Also without an origin: a cache must not use that response for a page.
     context.setResponseHeader('vary', 'origin');
     const { origin } = headers;
     if (origin === undefined) return next();
     const isPreflight = method === 'OPTIONS' && headers['access-control-request-method'] !== undefined;
-    if (isOpen || origins.has(origin)) allow(context, config, isOpen ? '*' : origin);
+    if (isOpen || isListed(origin)) allow(context, config, isOpen ? '*' : origin);
     else if (isPreflight) throw new GrapevineError('FORBIDDEN', `gateway.cors.origins does not contain ${origin}.`);
     if (!isPreflight) return next();
     context.setResponseHeader('vary', 'origin, access-control-request-method, access-control-request-headers');
@@ -32,6 +32,18 @@ export function cors(config: CorsConfig | undefined): Step | undefined {
     ]);
     response.end();
   };
+}
+
+/** Returns a test for the origins and patterns in `listed`. The entry `*` is not a pattern. */
+export function originMatcher(listed: readonly string[]): (origin: string) => boolean {
+  const sources = listed.map((origin) =>
+    origin
+      .replace(/[.+*[\]]/g, '\\$&')
+      .replace('//\\*', '//[a-z0-9_-]+(\\.[a-z0-9_-]+)*')
+      .replace(/:\\\*$/, '(:\\d{1,5})?'),
+  );
+  const pattern = new RegExp(`^(${sources.join('|')})$`);
+  return (origin) => origin !== '' && pattern.test(origin);
 }
 
 function allow(context: RequestContext, { credentials, exposedHeaders }: CorsConfig, origin: string): void {

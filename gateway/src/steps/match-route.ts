@@ -3,6 +3,7 @@ import type { EdgeRequest, Step } from '../request-context.ts';
 import type { Route } from '../routes/route.ts';
 import type { Match, RouteTable } from '../routes/route-table.ts';
 import { rpcProtocolOf } from '../rpc/rpc-protocol.ts';
+import { allowOwnPages } from './security-headers.ts';
 
 /**
  * Finds the request's route for the steps after it. It handles redirects itself, and also OPTIONS requests without
@@ -23,6 +24,7 @@ export function matchRoute(table: RouteTable): Step {
     const route = routeOf(match, request);
     context.route = route;
     context.responseHeaders.push(...route.versionHeaders);
+    if (route.isExtra) allowOwnPages(context);
     const { redirect, webSockets } = route.config;
     if (context.upgrade !== undefined && !webSockets) {
       throw new GrapevineError('UPGRADE_REFUSED', 'This path does not support WebSockets.');

@@ -1,4 +1,4 @@
-import type { Step } from '../request-context.ts';
+import type { RequestContext, Step } from '../request-context.ts';
 
 /**
  * Headers for every response: no content sniffing, no framing, no referrer for other origins. (With `no-referrer`, browsers would send
@@ -22,4 +22,13 @@ export function securityHeaders(hstsSeconds: number): Step {
     context.responseHeaders.push(...all);
     next();
   };
+}
+
+/**
+ * Relaxes the headers for the operator's own pages: they may frame each other, and embedded maps and videos get the origin as referrer,
+ * without which they refuse to load.
+ */
+export function allowOwnPages(context: RequestContext): void {
+  context.setResponseHeader('x-frame-options', 'SAMEORIGIN');
+  context.setResponseHeader('referrer-policy', 'strict-origin-when-cross-origin');
 }

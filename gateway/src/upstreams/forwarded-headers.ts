@@ -98,6 +98,7 @@ export function forwardedHeaders(
     }
   }
   if (rules !== undefined) forwarded.push(...rules.set);
+  for (const name of context.route?.config.keepHeaders ?? []) append(forwarded, name, headers[name]);
   append(forwarded, 'sec-websocket-protocol', withoutBearer(headers['sec-websocket-protocol']));
   // Always sent, even if `Connection` named it: without a length, the upstream would read the body as another request.
   append(forwarded, 'content-length', headers['content-length']);

@@ -20,17 +20,18 @@ const methodsWithBody = ['POST', 'PUT', 'PATCH'];
  * each attempt has its own pair. With the client's, nothing could be retried, hedged or shared by the cache.
  */
 export class ProxyUpstream implements Upstream {
+  readonly #host: string;
   readonly #agent: HttpAgent;
   readonly #proxy: RequestHandler<ProxiedRequest>;
 
   /** Only the origin of `url` is used. */
   constructor(url: string, connect: buildConnector.connector) {
     const target = new URL('/', url);
+    this.#host = target.host;
     this.#agent = agentFor(target, connect);
     this.#proxy = createProxyMiddleware<ProxiedRequest>({
       target,
       agent: this.#agent,
-      changeOrigin: true,
       selfHandleResponse: true,
       // The default plugins would log, and respond to errors in plain text.
       ejectPlugins: true,
@@ -48,7 +49,7 @@ export class ProxyUpstream implements Upstream {
   }
 
   send(options: HttpRequestOptions, sink: ResponseSink): OutgoingRequest {
-    const request = new ProxiedRequest(options, sink);
+    const request = new ProxiedRequest(options, this.#host, sink);
     // The event loop first reads the idle connections. Otherwise the request could be sent where the server has closed already, or get
     // data that the server sent before as its response.
     setImmediate(() => request.start(this.#proxy));
@@ -87,13 +88,16 @@ class ProxiedRequest extends IncomingMessage implements OutgoingRequest {
   #outgoing: ClientRequest | undefined;
   #response: IncomingMessage | undefined;
 
-  constructor({ method, path, headers, body, upgrade }: HttpRequestOptions, sink: ResponseSink) {
+  /** `host` is sent unless `headers` has one. */
+  constructor({ method, path, headers, body, upgrade }: HttpRequestOptions, host: string, sink: ResponseSink) {
     super(closedSocket);
     this.#body = body;
     this.#sink = sink;
     this.method = method;
     this.url = path;
     this.headers = headersByName(headers);
+    // Node accepts only a string here.
+    this.headers.host = String(this.headers.host ?? host);
     this.#hasLength = this.headers['content-length'] !== undefined;
     if (upgrade) Object.assign(this.headers, { connection: 'upgrade', upgrade: 'websocket' });
     if (body !== undefined && !(body instanceof Readable)) {

@@ -3,15 +3,16 @@ import { consistencyHeader } from '../contracts/headers.ts';
 
 /**
  * An origin as browsers send it (RFC 6454 section 6.1): scheme, host, and the port unless it is the scheme's default. Any scheme is
- * allowed, because apps with embedded pages use their own, such as `capacitor://localhost`.
+ * allowed, because apps with embedded pages use their own, such as `capacitor://localhost`. In a pattern, `*` stands for the subdomains
+ * of a domain, or for the port.
  */
 const origin = z
   .string()
   .max(512)
   .overwrite(normalizeOrigin)
   .regex(
-    /^(\*|[a-z][a-z0-9+.-]*:\/\/([a-z0-9._-]+|\[[0-9a-f:.]+\])(:\d{1,5})?)$/,
-    'expected an origin such as https://app.example or capacitor://localhost, or *',
+    /^(\*|[a-z][a-z0-9+.-]*:\/\/([a-z0-9._-]+|\*(\.[a-z0-9_-]+){2,}|\*\.localhost|\[[0-9a-f:.]+\])(:\d{1,5}|:\*)?)$/,
+    'expected an origin such as https://app.example or capacitor://localhost, a pattern such as https://*.app.example or http://localhost:*, or *',
   );
 const name = z.string().regex(/^[a-z0-9-]{1,64}$/, 'expected a header name in lower case');
 
@@ -31,7 +32,9 @@ export const cors = z
       .array(origin)
       .min(1)
       .max(256)
-      .describe('Origins whose pages may send requests; * allows all. An origin must match completely.'),
+      .describe(
+        'Origins whose pages may send requests; https://*.app.example allows subdomains, http://localhost:* any port, * all origins.',
+      ),
     methods: z
       .array(z.enum(['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE']))
       .default(['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE']),

@@ -1,10 +1,12 @@
 import { z } from 'zod';
+import { builtInRoutes } from './built-in-routes.ts';
 import { claims } from './claims-schema.ts';
 import { cors } from './cors-schema.ts';
 import { edgeTls } from './edge-tls-schema.ts';
 import { baseUrl, clientTls, file, host, largestRequestBytes, networks, port } from './fields.ts';
 import { redisUrl, tlsIsUnused, tlsIsUsed } from './redis-fields.ts';
-import { routes } from './route-schema.ts';
+import { routeProblems } from './route-problems.ts';
+import { routeList } from './route-schema.ts';
 import { upstream, upstreamTls } from './upstream-schema.ts';
 
 const rate = (perSecond: number, burst: number) =>
@@ -151,7 +153,14 @@ export const gateway = z
       .catchall(upstream)
       .prefault({ service: ['http://127.0.0.1:8083'] })
       .describe('Services behind the gateway, by name: a list of URLs, or a source for service discovery.'),
-    routes,
+    routes: routeList
+      .prefault(builtInRoutes)
+      .describe(
+        'Replaces the built-in routes. The first route whose host, path, headers and method match handles the request.',
+      ),
+    extraRoutes: routeList
+      .default([])
+      .describe('Routes to your own services. They are matched in order, after the built-in routes.'),
     rateLimit: z
       .strictObject({
         principal: rate(500, 1_000),
@@ -394,12 +403,7 @@ export const gateway = z
     drainMs: z.int().min(0).max(60_000).default(5_000).describe('Time for open requests to finish after SIGTERM.'),
   })
   .superRefine((section, context) => {
-    for (const [index, { upstream: wanted, optional }] of section.routes.entries()) {
-      if (wanted === undefined || optional || Object.hasOwn(section.upstreams, wanted)) continue;
-      const known = Object.keys(section.upstreams).join(', ');
-      const message = `there is no upstream ${wanted}; expected one of ${known}`;
-      context.addIssue({ code: 'custom', path: ['routes', index, 'upstream'], message });
-    }
+    for (const problem of routeProblems(section)) context.addIssue({ code: 'custom', ...problem });
     for (const [index, name] of (section.upstreamTls?.upstreams ?? []).entries()) {
       // In the default list, although configurations of earlier releases do not have it.
       if (Object.hasOwn(section.upstreams, name) || name === 'service') continue;

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { operations } from '../contracts/operations.ts';
+import { isOwnScope } from '../identity/own-scopes.ts';
 import { scopes } from '../identity/scopes.ts';
 
 /** Each request is compared with the routes in order, so their number is limited. */
@@ -7,7 +7,10 @@ const maxRoutes = 256;
 const methods = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS'] as const;
 
 const method = z.enum(methods);
-const scope = z.union([z.enum(scopes), z.array(z.enum(scopes)).min(1)]);
+const oneScope = z.string().refine((text) => scopes.some((one) => one === text) || isOwnScope(text), {
+  error: `expected one of ${scopes.join(', ')}, or a scope of your own such as orders:read`,
+});
+const scope = z.union([oneScope, z.array(oneScope).min(1)]);
 const name = z.string().regex(/^[a-z0-9-]{1,63}$/, 'expected 1 to 63 of a-z 0-9 -');
 /** Literal segments, `{name}` for any one segment, and `/**` at the end for everything below. */
 const pathPattern = z
@@ -57,6 +60,11 @@ const scopeRules = z.strictObject({
   ...Object.fromEntries(methods.map((one) => [one, scope.optional()])),
 } as { read: typeof scope; write: typeof scope } & Record<(typeof methods)[number], z.ZodOptional<typeof scope>>);
 
+const scopeForAll = scope.transform((needed): z.output<typeof scopeRules> => ({ read: needed, write: needed }));
+
+/** Each claim may take a part of the 16 KiB that most servers accept for all headers of a request. */
+const maxClaimHeaders = 16;
+
 const date = z.iso.date();
 
 const routeSchema = z
@@ -97,8 +105,10 @@ const routeSchema = z
       ),
     webSockets: z.boolean().default(false).describe('Whether clients may open WebSockets on this route.'),
     scopes: z
-      .union([z.literal('public'), scopeRules])
-      .describe('Scopes that a token must have; public routes need no token.'),
+      .union([z.enum(['public', 'authenticated']), scopeForAll, scopeRules])
+      .describe(
+        'Scopes of which a caller needs one, for all methods or by method. public: needs no token; authenticated: any valid token or API key.',
+      ),
     rate: z
       .strictObject({
         perSecond: z.int().min(1).max(10_000_000).describe('Sustained requests per second.'),
@@ -171,6 +181,19 @@ const routeSchema = z
       .optional()
       .describe('Replaces the literal segments at the start of `path`.'),
     requestHeaders: headerRules.describe('Changes to the headers that the upstream receives.'),
+    keepHeaders: z
+      .array(z.enum(['host', 'authorization']))
+      .default([])
+      .describe(
+        'Headers that the upstream receives as the client sent them. Default: its own host, and no credentials.',
+      ),
+    claimHeaders: z
+      .record(rewritableName, z.string().min(1).max(256))
+      .refine((claims) => Object.keys(claims).length <= maxClaimHeaders, `expected at most ${maxClaimHeaders} headers`)
+      .default({})
+      .describe(
+        'Headers with claims of the token, such as {x-user-email: email}; percent-encoded. No route forwards these headers from clients.',
+      ),
     answerHeaders: headerRules.describe('Changes to the response headers that the client receives.'),
     deprecation: z
       .strictObject({
@@ -192,161 +215,26 @@ const routeSchema = z
   .refine((route) => route.redirect === undefined || route.scopes === 'public', {
     path: ['scopes'],
     error: 'expected public, because redirects need no token',
-  });
+  })
+  .refine((route) => route.engine === 'proxy' || !route.keepHeaders.includes('host'), {
+    path: ['keepHeaders'],
+    error: 'only the engine proxy can keep host; the others send it as x-forwarded-host',
+  })
+  .refine((route) => Object.keys(route.claimHeaders).length === 0 || route.scopes !== 'public', {
+    path: ['claimHeaders'],
+    error: 'a public route reads no token; expected scopes: authenticated, or a scope',
+  })
+  .refine(
+    ({ cache, keepHeaders, claimHeaders }) =>
+      !cache || !(keepHeaders.includes('authorization') || Object.keys(claimHeaders).length > 0),
+    {
+      path: ['cache'],
+      error: 'expected false, because responses could depend on claimHeaders or on the kept authorization',
+    },
+  );
 
 export type GatewayRouteConfig = z.output<typeof routeSchema>;
-type RouteInput = z.input<typeof routeSchema>;
+export type RouteInput = z.input<typeof routeSchema>;
 
-const pages = ['GET', 'HEAD'] as const;
-const startPage: Pick<RouteInput, 'redirect' | 'scopes' | 'methods'> = {
-  redirect: '/console/',
-  scopes: 'public',
-  methods: [...pages],
-};
-const readersAndWriters = [operations.readPage.scope, operations.publish.scope];
-const schemaUsers = [...operations.readSchema.scope];
-/** Each field of the GraphQL schema also requires its own scope. */
-const webApi: RouteInput = {
-  name: 'web',
-  path: '/web/**',
-  upstream: 'web',
-  webSockets: true,
-  scopes: { read: readersAndWriters, write: readersAndWriters },
-};
-/** Short calls are most of the traffic, and `dispatch` forwards them in less processor time. */
-const mobileCalls = { upstream: 'mobile', engine: 'dispatch' } as const;
-const mobileApi: RouteInput = {
-  ...mobileCalls,
-  name: 'mobile',
-  path: '/mobile/v1/**',
-  cache: true,
-  scopes: { read: operations.readPage.scope, write: operations.publish.scope, DELETE: operations.erase.scope },
-};
-/** Calls of services. Their protocols send reads as POST too, so the path decides which scope a call needs. */
-const calls = (name: string, path: string, needed: RouteInput['scopes']): RouteInput => ({
-  name,
-  path,
-  methods: ['GET', 'POST'],
-  upstream: 'service',
-  engine: 'http2',
-  optional: true,
-  scopes: needed,
-});
-const only = (one: z.output<typeof scope>): RouteInput['scopes'] => ({ read: one, write: one });
-
-/** Schemas of messages: who may read or write a topic may read its schema and check messages with it. */
-const schemasApi: RouteInput = {
-  ...mobileCalls,
-  name: 'mobile-schemas',
-  path: '/mobile/v1/schemas',
-  scopes: { read: schemaUsers, write: operations.setSchema.scope, POST: schemaUsers },
-};
-
-/** Nodes check the permissions for the group and its topics. */
-const queuesApi: RouteInput = {
-  ...mobileCalls,
-  name: 'mobile-queues',
-  path: '/mobile/v1/queues',
-  scopes: only(operations.lease.scope),
-};
-
-/**
- * The default routes; the first match applies. Their scopes depend only on path and method. Scopes that depend on a request's
- * content, such as those for GraphQL mutations, are enforced by the BFF, which reads them from the identity header.
- */
-const defaultRoutes: RouteInput[] = [
-  { ...startPage, name: 'start', path: '/' },
-  // Without the trailing slash, relative links on the page would resolve outside /console/.
-  { ...startPage, name: 'console-folder', path: '/console' },
-  // Operators need the console most while the gateway is overloaded.
-  {
-    name: 'console',
-    path: '/console/**',
-    upstream: 'web',
-    cache: true,
-    scopes: 'public',
-    methods: [...pages],
-    priority: 'high',
-  },
-  // A browser that opens the GraphQL URL gets the GraphiQL page, which asks for a token. The request reaches the BFF without
-  // an identity, so it can return nothing but the page.
-  {
-    name: 'graphiql',
-    path: '/web/graphql',
-    methods: [...pages],
-    headers: { authorization: 'absent', upgrade: 'absent', accept: { contains: 'text/html' } },
-    developmentOnly: true,
-    upstream: 'web',
-    scopes: 'public',
-  },
-  { ...webApi, name: 'web-events', headers: { accept: { contains: 'text/event-stream' } } },
-  { ...webApi, engine: 'dispatch' },
-  {
-    ...mobileApi,
-    name: 'mobile-cluster',
-    path: '/mobile/v1/cluster/**',
-    cache: false,
-    scopes: { read: operations.heads.scope, write: operations.repair.scope },
-  },
-  ...['openapi.json', 'docs'].map(
-    (page): RouteInput => ({
-      name: page === 'docs' ? 'mobile-docs' : 'mobile-openapi',
-      path: `/mobile/v1/${page}`,
-      methods: [...pages],
-      upstream: 'mobile',
-      cache: true,
-      scopes: 'public',
-    }),
-  ),
-  // With a cache, a request that joined another client's identical one could wait twice as long.
-  { ...mobileApi, name: 'mobile-sync', path: '/mobile/v1/sync', engine: 'proxy', cache: false, longPoll: true },
-  {
-    ...mobileCalls,
-    name: 'mobile-signals',
-    path: '/mobile/v1/topics/{topic}/signals',
-    methods: [...pages],
-    engine: 'proxy',
-    longPoll: true,
-    scopes: only(operations.readPage.scope),
-  },
-  // DELETE leaves a topic, and erases nothing.
-  {
-    ...mobileCalls,
-    name: 'mobile-presence',
-    path: '/mobile/v1/topics/{topic}/presence/{session}',
-    scopes: only(operations.publish.scope),
-  },
-  { ...mobileApi, name: 'mobile-topic', path: '/mobile/v1/topics/{topic}/**' },
-  schemasApi,
-  { ...schemasApi, name: 'mobile-schema', path: '/mobile/v1/schemas/{pattern}/**' },
-  queuesApi,
-  { ...queuesApi, name: 'mobile-queue', path: '/mobile/v1/queues/{group}/**' },
-  mobileApi,
-  calls('service-publish', '/grapevine.v1.Messages/Publish', only(operations.publish.scope)),
-  calls('service-publish-stream', '/grapevine.v1.Messages/PublishStream', only(operations.publish.scope)),
-  calls('service-messages', '/grapevine.v1.Messages/**', only(operations.readPage.scope)),
-  { ...calls('service-lease', '/grapevine.v1.Queues/Lease', only(operations.lease.scope)), longPoll: true },
-  calls('service-queues', '/grapevine.v1.Queues/**', only(operations.lease.scope)),
-  calls('service-signal', '/grapevine.v1.Presence/SendSignal', only(operations.publish.scope)),
-  calls('service-join', '/grapevine.v1.Presence/Join', only(operations.publish.scope)),
-  calls('service-presence', '/grapevine.v1.Presence/**', only(operations.readPage.scope)),
-  calls('service-cluster', '/grapevine.v1.Cluster/**', only(operations.heads.scope)),
-  calls('service-health', '/grpc.health.v1.Health/**', 'public'),
-  calls('service-reflection', '/grpc.reflection.v1.ServerReflection/**', 'public'),
-  calls('service-reflection-alpha', '/grpc.reflection.v1alpha.ServerReflection/**', 'public'),
-];
-
-export const routes = z
-  .array(routeSchema)
-  .max(maxRoutes)
-  .superRefine((list, context) => {
-    const seen = new Set<string>();
-    for (const [index, route] of list.entries()) {
-      if (seen.has(route.name)) {
-        context.addIssue({ code: 'custom', path: [index, 'name'], message: `two routes are called ${route.name}` });
-      }
-      seen.add(route.name);
-    }
-  })
-  .prefault(defaultRoutes)
-  .describe('Routes in order; the first one whose host, path, headers and method match handles the request.');
+/** Routes in the order in which they are matched. */
+export const routeList = z.array(routeSchema).max(maxRoutes);

@@ -1,0 +1,24 @@
+import { isDeepStrictEqual } from 'node:util';
+import { builtInRoutes, startRouteName } from './built-in-routes.ts';
+import { type GatewayRouteConfig, routeList } from './route-schema.ts';
+
+/** The two lists of routes in the gateway's configuration. */
+export interface RouteLists {
+  readonly routes: readonly GatewayRouteConfig[];
+  readonly extraRoutes: readonly GatewayRouteConfig[];
+}
+
+/**
+ * Returns the routes in the order in which they are matched. Extra routes come last, so that a catch-all hides no API. Only the redirect
+ * from `/` to the console gives way to them.
+ */
+export function allRoutes({ routes, extraRoutes }: RouteLists): readonly GatewayRouteConfig[] {
+  if (extraRoutes.length === 0) return routes;
+  const givesWay = ({ name, redirect }: GatewayRouteConfig): boolean =>
+    name === startRouteName && redirect !== undefined;
+  return [...routes.filter((route) => !givesWay(route)), ...extraRoutes, ...routes.filter(givesWay)];
+}
+
+export function replacesBuiltInRoutes({ routes }: RouteLists): boolean {
+  return !isDeepStrictEqual(routes, routeList.parse(builtInRoutes, { jitless: true }));
+}

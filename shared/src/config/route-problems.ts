@@ -1,0 +1,66 @@
+import { allRoutes, type RouteLists } from './all-routes.ts';
+import type { GatewayRouteConfig } from './route-schema.ts';
+
+/** A problem with its path in the gateway's configuration. */
+interface RouteProblem {
+  readonly path: PropertyKey[];
+  readonly message: string;
+}
+
+/** Returns the conflicts among routes, and between routes and upstreams. */
+export function* routeProblems(config: RouteLists & { readonly upstreams: object }): Generator<RouteProblem> {
+  const names = new Map<string, keyof RouteLists>();
+  for (const list of ['routes', 'extraRoutes'] as const) {
+    for (const [index, { name, upstream, optional }] of config[list].entries()) {
+      const takenIn = names.get(name);
+      if (takenIn !== undefined) {
+        const message =
+          takenIn === list
+            ? `two routes are called ${name}`
+            : `a built-in route is called ${name}; choose another name`;
+        yield { path: [list, index, 'name'], message };
+      }
+      names.set(name, list);
+      if (upstream !== undefined && !optional && !Object.hasOwn(config.upstreams, upstream)) {
+        const known = Object.keys(config.upstreams).join(', ');
+        yield {
+          path: [list, index, 'upstream'],
+          message: `there is no upstream ${upstream}; expected one of ${known}`,
+        };
+      }
+    }
+  }
+  yield* hiddenRoutes(config);
+}
+
+/** Extra routes that no request can reach. Their scopes would seem to protect a path, and would not. */
+function* hiddenRoutes(config: RouteLists): Generator<RouteProblem> {
+  const all = allRoutes(config);
+  for (const [index, route] of config.extraRoutes.entries()) {
+    const hiding = all.slice(0, all.indexOf(route)).find((earlier) => hides(earlier, route));
+    if (hiding === undefined) continue;
+    const advice = config.extraRoutes.includes(hiding) ? `move ${route.name} above it` : 'choose another path';
+    const message = `the route ${hiding.name} (${hiding.path}) comes first and gets all these requests; ${advice}`;
+    yield { path: ['extraRoutes', index, 'path'], message };
+  }
+}
+
+/** Whether `first` matches every request that `second` matches. */
+function hides(first: GatewayRouteConfig, second: GatewayRouteConfig): boolean {
+  const { hosts, headers, methods, developmentOnly } = first;
+  if (developmentOnly || Object.keys(headers).length > 0) return false;
+  if (hosts !== undefined && second.hosts?.every((host) => hosts.includes(host)) !== true) return false;
+  return second.methods.every((method) => methods.includes(method)) && coversPath(first.path, second.path);
+}
+
+function coversPath(first: string, second: string): boolean {
+  const outer = first.split('/');
+  const inner = second.split('/');
+  for (const [position, segment] of outer.entries()) {
+    if (segment === '**') return true;
+    const other = inner[position];
+    if (other === undefined || other === '**') return false;
+    if (segment !== other && !(segment.startsWith('{') && other !== '')) return false;
+  }
+  return outer.length === inner.length;
+}
