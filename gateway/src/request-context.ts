@@ -2,7 +2,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex, Readable } from 'node:stream';
 import type { ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
-import type { Identity } from '@grapevine/shared/identity/identity.ts';
+import type { Caller } from './auth/caller.ts';
 import type { ApiKey } from './auth/credentials.ts';
 import type { Credential, StreamWatch, WatchedStream } from './auth/stream-watch.ts';
 import type { CacheVerdict } from './cache/cache-status.ts';
@@ -26,7 +26,7 @@ export class RequestContext {
    */
   readonly responseHeaders: string[] = [];
   route: Route | undefined = undefined;
-  identity: Identity | undefined = undefined;
+  identity: Caller | undefined = undefined;
   /** The caller's credential, and the watch that ends a stream when it becomes invalid. */
   credential: Credential | undefined = undefined;
   streams: StreamWatch | undefined = undefined;

@@ -5,6 +5,7 @@ import { distinctScopes } from '@grapevine/shared/identity/scopes.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { readCredentials, unusableCredentials } from './credential-file.ts';
 import type { ApiKey, ApiKeySet, Credentials } from './credentials.ts';
+import { reservedSubjectReason } from './issuers.ts';
 import { rejectRevoked } from './revocations.ts';
 
 const what = 'API keys';
@@ -12,12 +13,14 @@ const what = 'API keys';
 /** Compared when the id is unknown, so that response times do not reveal which ids exist. */
 const unknownKeyHash = new Uint8Array(32);
 
-/** Parses the API key file. Throws `CONFIG_INVALID` naming `path` and what is wrong. */
-export function parseApiKeys(text: string, path: string): ApiKeySet {
+/** Parses the API key file. No subject may look like a principal of one of `issuerNames`. Throws `CONFIG_INVALID` naming `path` and what is wrong. */
+export function parseApiKeys(text: string, path: string, issuerNames: readonly string[] = []): ApiKeySet {
   const keys = new Map<string, ApiKey>();
   const { keys: entries } = readCredentials(apiKeyFileSchema, text, what, path);
   for (const { id, sha256, subject, scopes, rate, expires } of entries) {
     if (keys.has(id)) throw unusableCredentials(what, path, `two keys have the id ${id}`);
+    const reason = reservedSubjectReason(subject, issuerNames);
+    if (reason !== undefined) throw unusableCredentials(what, path, `key ${id}: ${reason}`);
     keys.set(id, {
       id,
       hash: Buffer.from(sha256, 'hex'),

@@ -19,7 +19,10 @@ export type ApiKeySet = ReadonlyMap<string, ApiKey>;
 
 /** What callers are checked against. Each read returns the current values. */
 export interface Credentials {
+  /** The keys of the main issuer. */
   readonly tokenKeys: TokenKeys;
+  /** The keys of the further issuers, by name. */
+  readonly issuerKeys?: ReadonlyMap<string, TokenKeys>;
   readonly apiKeys: ApiKeySet;
   readonly revocations: Revocations;
 }

@@ -2,11 +2,16 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import type { Logger } from 'pino';
+import { discoverJwksUrl, fetchDocument } from './issuer-documents.ts';
 import { type KeySet, type PinnedKey, parseForeignKeySet } from './key-set.ts';
 import type { TokenKeys } from './token-keys.ts';
 
 export interface JwksUrlOptions {
+  /** URL of the key set, or with `discover` that of its issuer. */
   readonly url: string;
+  readonly discover?: boolean;
+  /** Whether keys without an id are skipped; true when absent. */
+  readonly requireKeyId?: boolean;
   /** Milliseconds between two fetches. */
   readonly refreshMs: number;
   readonly clock: Clock;
@@ -20,9 +25,6 @@ export interface JwksUrlOptions {
 const cooldownMs = 10_000;
 /** The same while no fetch has succeeded yet, and all of the issuer's tokens wait for one. */
 const firstCooldownMs = 1_000;
-const timeoutMs = 5_000;
-/** A set of 64 RSA keys with certificates has about 200 KB. */
-const maxBytes = 512 * 1024;
 
 /**
  * The JWK set that an issuer publishes. It is fetched at the start, at an interval, and when a token names an unknown
@@ -44,14 +46,14 @@ export class JwksUrl implements TokenKeys, Stoppable {
 
   private constructor(options: JwksUrlOptions) {
     this.#options = options;
-    this.#timer = setInterval(() => void this.refresh(), options.refreshMs);
+    this.#timer = setInterval(() => void this.reload(), options.refreshMs);
     this.#timer.unref();
   }
 
   /** Never fails: a gateway must start while an issuer is unreachable. Failures are logged. */
   static async open(options: JwksUrlOptions): Promise<JwksUrl> {
     const keys = new JwksUrl(options);
-    await keys.refresh();
+    await keys.reload();
     return keys;
   }
 
@@ -68,12 +70,18 @@ export class JwksUrl implements TokenKeys, Stoppable {
     return this.#keys.get(id) ?? this.#findAfterFetch(id);
   }
 
+  async all(): Promise<readonly PinnedKey[]> {
+    if (this.#keys.size === 0) await this.#refreshOnDemand();
+    if (this.#keys.size === 0) throw keysUnavailable();
+    return [...this.#keys.values()];
+  }
+
   onChange(listener: () => void): void {
     this.#listeners.push(listener);
   }
 
   /** Fetches the keys now, or waits for the fetch in progress. Never throws. */
-  refresh(): Promise<void> {
+  reload(): Promise<void> {
     this.#fetching ??= this.#refresh().finally(() => {
       this.#fetching = undefined;
     });
@@ -87,33 +95,34 @@ export class JwksUrl implements TokenKeys, Stoppable {
   }
 
   async #findAfterFetch(id: string): Promise<PinnedKey | undefined> {
-    const nowMs = this.#options.clock.monotonicMs();
-    if (this.#fetching !== undefined || nowMs >= this.#nextForUnknownMs) {
-      this.#nextForUnknownMs = nowMs + (this.#keys.size === 0 ? firstCooldownMs : cooldownMs);
-      await this.refresh();
-    }
+    await this.#refreshOnDemand();
     const key = this.#keys.get(id);
     if (key !== undefined || (this.#keys.size > 0 && !this.#isStale)) return key;
-    // The token may be valid, and clients do not retry a 401.
-    const message = 'The token cannot be checked yet, because the keys of its issuer could not be fetched.';
-    throw new GrapevineError('UNAVAILABLE', message, { retryAfterSeconds: firstCooldownMs / 1_000 });
+    throw keysUnavailable();
+  }
+
+  async #refreshOnDemand(): Promise<void> {
+    const nowMs = this.#options.clock.monotonicMs();
+    if (this.#fetching === undefined && nowMs < this.#nextForUnknownMs) return;
+    this.#nextForUnknownMs = nowMs + (this.#keys.size === 0 ? firstCooldownMs : cooldownMs);
+    await this.reload();
   }
 
   async #refresh(): Promise<void> {
-    const { url, logger } = this.#options;
+    const { url, discover, requireKeyId, logger } = this.#options;
+    const { signal } = this.#stop;
     try {
-      const text = await this.#fetch();
+      const text = await fetchDocument(discover === true ? await discoverJwksUrl(url, signal) : url, signal);
       this.#isStale = false;
       if (text === this.#text) return;
-      this.#keys = await parseForeignKeySet(text, url, (reason) =>
-        logger.warn({ url, reason }, 'a token key is skipped'),
-      );
+      const onLeftOut = (reason: string): void => logger.warn({ url, reason }, 'a token key is skipped');
+      this.#keys = await parseForeignKeySet(text, url, onLeftOut, requireKeyId);
       this.#text = text;
       this.#version++;
       logger.info({ url, keys: this.#keys.size }, 'the token keys of the issuer have changed');
       for (const listener of this.#listeners) listener();
     } catch (error) {
-      if (this.#stop.signal.aborted) return;
+      if (signal.aborted) return;
       this.#isStale = true;
       const reason = error instanceof Error ? error.message : String(error);
       logger.error(
@@ -122,26 +131,10 @@ export class JwksUrl implements TokenKeys, Stoppable {
       );
     }
   }
-
-  async #fetch(): Promise<string> {
-    const response = await fetch(this.#options.url, {
-      headers: { accept: 'application/jwk-set+json, application/json' },
-      // An attacker who could redirect this request could choose the keys that sign tokens.
-      redirect: 'error',
-      signal: AbortSignal.any([this.#stop.signal, AbortSignal.timeout(timeoutMs)]),
-    });
-    const chunks: Uint8Array[] = [];
-    let bytes = 0;
-    for await (const chunk of response.body ?? []) {
-      bytes += chunk.length;
-      if (bytes > maxBytes) throw unusable(`the response has more than ${maxBytes} bytes`);
-      chunks.push(chunk);
-    }
-    if (response.status !== 200) throw unusable(`found status ${response.status}, expected 200`);
-    return Buffer.concat(chunks).toString('utf8');
-  }
 }
 
-function unusable(reason: string): GrapevineError {
-  return new GrapevineError('UPSTREAM_FAILED', `Cannot use the response: ${reason}.`);
+/** The token may be valid, and clients do not retry a 401. */
+function keysUnavailable(): GrapevineError {
+  const message = 'The token cannot be checked yet, because the keys of its issuer could not be fetched.';
+  return new GrapevineError('UNAVAILABLE', message, { retryAfterSeconds: firstCooldownMs / 1_000 });
 }

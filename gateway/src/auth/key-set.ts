@@ -106,17 +106,19 @@ export async function parseKeySet(text: string, source: string): Promise<KeySet>
  * Parses a JWK set that another party publishes. As RFC 7517 section 5 requires, it skips keys that we cannot use:
  * other types, encryption keys, keys without an id, and shared secrets, which are never published. `onLeftOut` gets the
  * reason for each. A key without `alg` is pinned to the default algorithm of its type. Throws `CONFIG_INVALID` if no
- * usable key remains.
+ * usable key remains. Unless `requireKeyId` is true, a key without an id gets its position as one.
  */
 export async function parseForeignKeySet(
   text: string,
   source: string,
   onLeftOut: (reason: string) => void = () => {},
+  requireKeyId = true,
 ): Promise<KeySet> {
   const keys = new Map<string, PinnedKey>();
   const reasons: string[] = [];
   for (const [index, foreign] of readCredentials(foreignKeySetSchema, text, what, source).keys.entries()) {
-    const parsed = publicJwkSchema.safeParse(relevantMembers(foreign), { error: issueMessage });
+    const jwk = requireKeyId ? foreign : { kid: `keys.${index}`, ...foreign };
+    const parsed = publicJwkSchema.safeParse(relevantMembers(jwk), { error: issueMessage });
     if (!parsed.success) reasons.push(`keys.${index}: ${describeIssues(parsed.error.issues)}`);
     else if (!keys.has(parsed.data.kid)) keys.set(parsed.data.kid, await pinned(parsed.data, source));
   }

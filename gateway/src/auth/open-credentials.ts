@@ -5,9 +5,8 @@ import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import type { Logger } from 'pino';
 import { parseApiKeys } from './api-keys.ts';
 import type { ApiKeySet, Credentials } from './credentials.ts';
-import { JwksUrl } from './jwks-url.ts';
+import { openTokenKeys } from './open-token-keys.ts';
 import { noRevocations, parseRevocations } from './revocations.ts';
-import { allTokenKeys, JwksFile } from './token-keys.ts';
 
 /** For each configured source, by the name of its option: whether it is unusable, so that its previous content still applies. */
 export type StaleSources = Readonly<Record<string, boolean>>;
@@ -29,19 +28,23 @@ export async function openCredentials(
   { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
 ): Promise<OpenCredentials> {
   await using opened = new AsyncDisposableStack();
-  const jwksFile = await JwksFile.open({ path: auth.jwksFile, logger });
-  opened.defer(() => jwksFile.stop());
-  const { jwksUrl: url, jwksRefreshMs: refreshMs } = auth;
-  const jwksUrl = url === undefined ? undefined : await JwksUrl.open({ url, refreshMs, clock, logger });
-  if (jwksUrl !== undefined) opened.defer(() => jwksUrl.stop());
-  const apiKeys = await openFile('API keys', auth.apiKeysFile, parseApiKeys, logger);
+  const { tokenKeys, issuerKeys, sources } = await openTokenKeys(auth, { clock, logger }, opened);
+  const keySources = Object.values(sources);
+  const issuerNames = Object.keys(auth.issuers);
+  const apiKeys = await openFile(
+    'API keys',
+    auth.apiKeysFile,
+    (text, path) => parseApiKeys(text, path, issuerNames),
+    logger,
+  );
   opened.defer(async () => apiKeys?.stop());
   const revocations = await openFile('revocation list', auth.revocationsFile, parseRevocations, logger);
   opened.defer(async () => revocations?.stop());
   const running = opened.move();
   return {
     name: 'credentials',
-    tokenKeys: jwksUrl === undefined ? jwksFile : allTokenKeys(jwksFile, jwksUrl),
+    tokenKeys,
+    issuerKeys,
     get apiKeys() {
       return apiKeys?.value ?? noApiKeys;
     },
@@ -49,14 +52,13 @@ export async function openCredentials(
       return revocations?.value ?? noRevocations;
     },
     reload: async () => {
-      await Promise.all([jwksFile.reload(), jwksUrl?.refresh(), apiKeys?.reload(), revocations?.reload()]);
+      await Promise.all([...keySources, apiKeys, revocations].map((source) => source?.reload()));
     },
     onChange: (listener) => {
-      for (const source of [jwksFile, jwksUrl, apiKeys, revocations]) source?.onChange(listener);
+      for (const source of [...keySources, apiKeys, revocations]) source?.onChange(listener);
     },
     staleSources: () => ({
-      jwksFile: jwksFile.isStale,
-      ...(jwksUrl && { jwksUrl: jwksUrl.isStale }),
+      ...Object.fromEntries(Object.entries(sources).map(([option, { isStale }]) => [option, isStale])),
       ...(apiKeys && { apiKeysFile: apiKeys.isRefused }),
       ...(revocations && { revocationsFile: revocations.isRefused }),
     }),

@@ -121,7 +121,7 @@ describe('a URL', () => {
   for (const [name, failure] of failures) {
     test(`${name}: the previous keys remain valid`, async () => {
       published = failure;
-      await keys.refresh();
+      await keys.reload();
       assert.equal(asked, 2);
       assert.ok(await keys.find('a'));
       assert.equal(keys.version, 1);
@@ -147,7 +147,7 @@ describe('a URL', () => {
     const port = await lastingPort();
     keys = await openIssuer(port);
     await closeIssuer();
-    await keys.refresh();
+    await keys.reload();
     assert.ok(await keys.find('a'));
     await assert.rejects(async () => keys.find('b'), { code: 'UNAVAILABLE' }, 'the issuer may have added it');
     published.text = setOf('b');

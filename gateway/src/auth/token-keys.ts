@@ -12,6 +12,8 @@ export interface TokenKeys {
    * or query. Rejects with `UNAVAILABLE` if the key is unknown while the issuer's keys cannot be fetched.
    */
   find(id: string): PinnedKey | undefined | Promise<PinnedKey | undefined>;
+  /** Returns the keys that may have signed a token without `kid`. Rejects with `UNAVAILABLE` while the issuer's were never fetched. */
+  all(): readonly PinnedKey[] | Promise<readonly PinnedKey[]>;
 }
 
 /** Combines two sources. If both have a key with the same id, the one in `first` is used. */
@@ -21,6 +23,7 @@ export function allTokenKeys(first: TokenKeys, second: TokenKeys): TokenKeys {
       return first.version + second.version;
     },
     find: async (id) => (await first.find(id)) ?? second.find(id),
+    all: async () => [...(await first.all()), ...(await second.all())],
   };
 }
 
@@ -62,6 +65,10 @@ export class JwksFile implements TokenKeys, Stoppable {
 
   find(id: string): PinnedKey | undefined {
     return this.#file.value.get(id);
+  }
+
+  all(): readonly PinnedKey[] {
+    return [...this.#file.value.values()];
   }
 
   onChange(listener: () => void): void {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
-import { generateKeyPair, SignJWT } from 'jose';
+import { decodeJwt, generateKeyPair, SignJWT } from 'jose';
 import { fixedTokenKeys } from './fixed-token-keys.fixture.ts';
 import type { PinnedKey } from './key-set.ts';
 import { noRevocations } from './revocations.ts';
@@ -110,7 +110,7 @@ test('tokens of other issuers are accepted: long ones, alg Ed25519, issuer and a
       .setExpirationTime(Math.floor(clock.wallMs() / 1_000) + 60)
       .sign(privateKey);
   for (const token of [await signed(0), await signed(100), await signed(200), await signed(0, undefined, 'EdDSA')]) {
-    const identity = { subject: 'alice', scopes: ['messages:read'] };
+    const identity = { subject: 'alice', scopes: ['messages:read'], ownScopes: [], claims: decodeJwt(token) };
     assert.deepEqual(await tokens.verify(token), identity, `${token.length} characters`);
     assert.deepEqual(tokens.lookUp(token), identity);
   }

@@ -1,5 +1,7 @@
 import { z } from 'zod';
-import { grantedScopeSchema } from '../identity/scopes.ts';
+import { isOwnScope } from '../identity/own-scopes.ts';
+import { isScopeTemplate, placeholderRule } from '../identity/scope-template.ts';
+import { scopes } from '../identity/scopes.ts';
 
 /** The name of a claim, or a path to a member inside it, such as `realm_access.roles`. */
 const claim = z.string().min(1).max(256);
@@ -8,29 +10,46 @@ const maxValues = 1_000;
 /** Limit for the scopes of one value: more would not fit into the header that passes them on. */
 const maxScopes = 100;
 
-export const claims = z
-  .strictObject({
-    subject: claim
-      .default('sub')
-      .describe('The claim that contains the principal, such as `sub` or `preferred_username`.'),
-    scopes: z
-      .array(claim)
-      .min(1)
-      .max(16)
-      .default(['scope', 'scp'])
-      .describe(
-        'Claims that contain scopes, as a list or as text with spaces. Use dots for nested members: `realm_access.roles`.',
-      ),
-    grants: z
-      .record(claim, z.record(z.string().min(1).max(256).normalize('NFC'), z.array(grantedScopeSchema).max(maxScopes)))
-      .refine((byClaim) => Object.values(byClaim).flatMap((values) => Object.keys(values)).length <= maxValues, {
-        error: `expected at most ${maxValues} values in total`,
-      })
-      .default({})
-      .describe(
-        'Scopes to grant for the values of other claims, such as `{groups: {team-a: ["messages:read:team-a/*"]}}`. A claim may have one value, a list, or text with spaces.',
-      ),
-  })
-  .prefault({})
-  .describe('Which claims contain the principal and its scopes in tokens of other issuers.');
+const isGrant = (text: string): boolean => isScopeTemplate(text) || (isOwnScope(text) && !/[{}]/.test(text));
+const template = z.string().refine(isGrant, {
+  error: ({ input }) =>
+    /[{}]/.test(String(input))
+      ? `expected a scope such as messages:read:users/{sub}/*: ${placeholderRule}`
+      : `expected one of ${scopes.join(', ')}, a scope for some topics such as messages:read:news/*, or a scope of your own`,
+});
+const templates = z.array(template).max(maxScopes);
+
+/** `scopeClaims`: the claims that contain scopes, unless the configuration names others. */
+export const claimsWithScopesIn = (scopeClaims: string[]) =>
+  z
+    .strictObject({
+      subject: claim
+        .default('sub')
+        .describe('The claim that contains the principal, such as `sub` or `preferred_username`.'),
+      scopes: z
+        .array(claim)
+        .max(16)
+        .default(scopeClaims)
+        .describe(
+          'Claims that contain scopes, as a list or as text with spaces. Use dots for nested members: `realm_access.roles`.',
+        ),
+      everyone: templates
+        .default([])
+        .describe(
+          'Scopes for every token of the issuer. In a topic, `{sub}` stands for the principal and `{name}` for each value of that claim: `messages:read:users/{sub}/*`.',
+        ),
+      grants: z
+        .record(claim, z.record(z.string().min(1).max(256).normalize('NFC'), templates))
+        .refine((byClaim) => Object.values(byClaim).flatMap((values) => Object.keys(values)).length <= maxValues, {
+          error: `expected at most ${maxValues} values in total`,
+        })
+        .default({})
+        .describe(
+          'Scopes to grant for the values of other claims, such as `{groups: {team-a: ["messages:read:team-a/*"]}}`. A claim may have one value, a list, or text with spaces. Topics may contain claims, as in `everyone`.',
+        ),
+    })
+    .prefault({})
+    .describe('Which claims contain the principal and its scopes in tokens of other issuers.');
+
+export const claims = claimsWithScopesIn(['scope', 'scp']);
 export type ClaimsConfig = z.output<typeof claims>;

@@ -4,6 +4,7 @@ import { claims } from './claims-schema.ts';
 import { cors } from './cors-schema.ts';
 import { edgeTls } from './edge-tls-schema.ts';
 import { baseUrl, clientTls, file, host, largestRequestBytes, networks, port } from './fields.ts';
+import { issuers, requireDistinctIssuers, tokenRequirements } from './issuers-schema.ts';
 import { redisUrl, tlsIsUnused, tlsIsUsed } from './redis-fields.ts';
 import { routeProblems } from './route-problems.ts';
 import { routeList } from './route-schema.ts';
@@ -117,7 +118,9 @@ export const gateway = z
           ),
         issuer: z.string().normalize('NFC').default('grapevine').describe('Expected `iss`.'),
         audience: z.string().normalize('NFC').default('grapevine').describe('Expected `aud`.'),
+        ...tokenRequirements,
         claims,
+        issuers,
         clockSkewSeconds: z
           .int()
           .min(0)
@@ -131,8 +134,9 @@ export const gateway = z
           .min(0)
           .max(1_000_000)
           .default(10_000)
-          .describe('Verified tokens to cache, about 1 KB each.'),
+          .describe('Verified tokens to cache, about 2 KB each. A long token counts as several.'),
       })
+      .superRefine(requireDistinctIssuers)
       .prefault({}),
     ipAccess: z
       .strictObject({

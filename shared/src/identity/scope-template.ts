@@ -1,0 +1,43 @@
+import { longestTopicName } from '../log/topic-syntax.ts';
+import { type GrantedScope, isGrantedScope, maxScopesLength, topicScopes } from './scopes.ts';
+import { hasTopicSegment, topicSegment } from './topic-segment.ts';
+
+/**
+ * A name in braces. What follows it cannot occur in an encoded value, so that the value has a clear end: with `users/{sub}*`, `ada` could
+ * read the topics of `adam`.
+ */
+const placeholder = /\{([^{}]+)\}(?=[/.]|$)/;
+
+/** What `isScopeTemplate` accepts besides plain scopes, for error messages. */
+export const placeholderRule = 'a value may stand only in the topic of a scope, before a "/", a "." or the end';
+
+/** More scopes than this cannot fit into `maxScopesLength`. Several lists in one template multiply, so the work needs a limit. */
+const maxScopes = Math.ceil(maxScopesLength / 'queues:work:x '.length);
+
+/** Whether `text` is a scope, whose topic may contain placeholders: `messages:read:users/{sub}/*`. */
+export function isScopeTemplate(text: string): boolean {
+  if (!placeholder.test(text)) return isGrantedScope(text);
+  const example = text.replace(new RegExp(placeholder, 'g'), 'x');
+  return topicScopes.some((scope) => text.startsWith(`${scope}:`)) && isGrantedScope(example);
+}
+
+/**
+ * Returns the scopes that a valid template gives: one for each combination of values. A value is text, a whole number, or a list of
+ * these; anything else, and empty text, gives no scope. Throws a `RangeError` if there are too many scopes or a topic gets too long.
+ */
+export function fillScopeTemplate(template: string, valueFor: (name: string) => unknown): GrantedScope[] {
+  // Splitting puts the names at the odd positions.
+  const choices = template.split(placeholder).map((part, at) => (at % 2 === 0 ? [part] : segmentsOf(valueFor(part))));
+  const count = choices.reduce((product, { length }) => product * length, 1);
+  if (count === 0) return [];
+  if (count > maxScopes) throw new RangeError(`${template} gives ${count} scopes, expected at most ${maxScopes}`);
+  const filled = choices.reduce((starts, parts) => starts.flatMap((start) => parts.map((part) => start + part)));
+  if (filled.every(isGrantedScope)) return filled;
+  throw new RangeError(`${template} gives a topic of more than ${longestTopicName} characters`);
+}
+
+function segmentsOf(value: unknown): string[] {
+  // Larger numbers are rounded when JSON is parsed, so that two ids could become one.
+  const texts = [value].flat().map((one) => (Number.isSafeInteger(one) ? String(one) : one));
+  return [...new Set(texts)].filter(hasTopicSegment).map(topicSegment);
+}
