@@ -13,6 +13,7 @@ const retryableCodes = [
   'UPSTREAM_FAILED',
   'OVERLOADED',
   'UNAVAILABLE',
+  'PROVIDER_UNAVAILABLE',
   'NOT_OWNER',
   'NO_QUORUM',
   'QUARANTINED',
@@ -35,6 +36,7 @@ export type ErrorCode =
   | 'QUERY_TOO_COMPLEX'
   | 'UNAUTHENTICATED'
   | 'REVOKED'
+  | 'SIGNED_OUT'
   | 'FORBIDDEN'
   | 'ADDRESS_REFUSED'
   | 'OPERATION_NOT_ALLOWED'

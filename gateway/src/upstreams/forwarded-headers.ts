@@ -4,6 +4,7 @@ import {
   gatewayCacheHeader,
   identityHeader,
   partialFailureHeader,
+  sessionHeader,
   timeLeftHeader,
 } from '@grapevine/shared/contracts/headers.ts';
 import { requestIdHeader } from '@grapevine/shared/http/problem-handler.ts';
@@ -11,6 +12,7 @@ import { traceparentHeader, tracestateHeader } from '@grapevine/shared/telemetry
 import { withoutBearer } from '../auth/bearer-subprotocol.ts';
 import type { RequestContext } from '../request-context.ts';
 import type { HeaderRules } from '../routes/route.ts';
+import { withoutOwnCookies, withoutOwnSetCookies } from '../sign-in/cookies.ts';
 
 /**
  * Headers that belong to one connection (RFC 9110 section 7.6.1), that the engines set themselves, or that only the
@@ -38,6 +40,7 @@ const notForwarded = new Set([
   traceparentHeader,
   tracestateHeader,
   identityHeader,
+  sessionHeader,
   timeLeftHeader,
   // Some frameworks use these instead of the request's own address or method, by which the gateway chose route, scope and cache key.
   'x-host',
@@ -94,7 +97,7 @@ export function forwardedHeaders(
   const named = namedByConnection(headers.connection);
   for (const name in headers) {
     if (isForwarded(name) && !named.includes(name) && rules?.dropped.has(name) !== true) {
-      append(forwarded, name, headers[name]);
+      append(forwarded, name, name === 'cookie' ? withoutOwnCookies(headers.cookie) : headers[name]);
     }
   }
   if (rules !== undefined) forwarded.push(...rules.set);
@@ -126,7 +129,7 @@ export function returnedHeaders(
   for (const name in headers) {
     if (notReturned.has(name) || named.includes(name) || rules?.dropped.has(name) === true) continue;
     if (name === 'content-length') length = headers[name];
-    else append(returned, name, headers[name]);
+    else append(returned, name, name === 'set-cookie' ? withoutOwnSetCookies(headers[name]) : headers[name]);
   }
   for (let index = 0; index < gatewayHeaders.length; index += 2) {
     const [name = '', value] = [gatewayHeaders[index], gatewayHeaders[index + 1]];

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { consistencyHeader } from '../contracts/headers.ts';
+import { consistencyHeader, sessionHeader } from '../contracts/headers.ts';
 
 /**
  * An origin as browsers send it (RFC 6454 section 6.1): scheme, host, and the port unless it is the scheme's default. Any scheme is
@@ -47,6 +47,7 @@ export const cors = z
         'idempotency-key',
         'if-none-match',
         consistencyHeader,
+        sessionHeader,
         'traceparent',
         'tracestate',
         'x-api-key',
@@ -70,7 +71,9 @@ export const cors = z
     credentials: z
       .boolean()
       .default(false)
-      .describe('Whether browsers may send cookies and client certificates. Tokens in `Authorization` do not need it.'),
+      .describe(
+        'Whether browsers may send cookies and client certificates. Pages of these origins can then act as the user who is signed in. Tokens in `Authorization` do not need it.',
+      ),
     maxAgeSeconds: z
       .int()
       .min(0)

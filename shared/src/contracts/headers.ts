@@ -2,9 +2,12 @@
 
 /**
  * Consistency token for reading one's own writes. In a request, it covers what the response must include; in a response, it covers
- * what the response contains. Clients see this header; the others below are internal.
+ * what the response contains. Clients see this header and the next; the others are internal.
  */
 export const consistencyHeader = 'grapevine-consistency';
+
+/** Makes the gateway accept its session cookie. The value is the tag of the user as whom the page means to act, or `any`. */
+export const sessionHeader = 'grapevine-session';
 
 /**
  * The caller's signed identity, which the gateway sends to BFFs and BFFs send to nodes. The gateway removes this header from requests

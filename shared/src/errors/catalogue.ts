@@ -68,6 +68,19 @@ export const catalogue = {
     remedy: 'Request fewer fields, levels, aliases or items.',
     retryable: false,
   },
+  SIGN_IN_FAILED: {
+    status: 400,
+    title: 'The sign-in failed',
+    remedy: 'Begin again at /auth/login. If it fails again, check the registration of the gateway at the provider.',
+    retryable: false,
+  },
+  RETURN_ADDRESS_REFUSED: {
+    status: 400,
+    title: 'The sign-in cannot return to this address',
+    remedy:
+      'Return to a page of gateway.auth.signIn.publicUrl, or of an origin that gateway.cors allows with credentials.',
+    retryable: false,
+  },
   UNAUTHENTICATED: {
     status: 401,
     title: 'The request has no valid credentials',
@@ -78,6 +91,12 @@ export const catalogue = {
     status: 401,
     title: 'The credentials were revoked',
     remedy: 'Get new credentials from the operator of the cluster.',
+    retryable: false,
+  },
+  SIGNED_OUT: {
+    status: 401,
+    title: 'The user is not signed in',
+    remedy: 'Send the browser to /auth/login.',
     retryable: false,
   },
   FORBIDDEN: {
@@ -261,6 +280,12 @@ export const catalogue = {
     status: 503,
     title: 'The service is temporarily unavailable',
     remedy: 'Retry after the number of seconds in Retry-After.',
+    retryable: true,
+  },
+  PROVIDER_UNAVAILABLE: {
+    status: 503,
+    title: 'The sign-in provider is unavailable',
+    remedy: 'Retry later; the log of the gateway has the cause. Existing sessions keep working.',
     retryable: true,
   },
   NO_QUORUM: {

@@ -1,0 +1,56 @@
+/** The cookies of the sign-in (RFC 6265). They are the gateway's own: upstreams can neither read nor set them. */
+
+/** Also matches a cookie without a name, `=grapevine-session=…`, which browsers send back as if its value began with the name. */
+const ownPattern = /^[\s=]*(__host-)?grapevine-(session|login-)/i;
+
+/** Browsers silently discard a cookie whose name and value are longer together. */
+export const maxCookieLength = 4_096;
+
+/** Returns a `Cookie` header without the gateway's cookies; undefined if no others remain. */
+export function withoutOwnCookies(header: string | undefined): string | undefined {
+  if (header === undefined) return undefined;
+  const others = header.split(';').filter((pair) => !ownPattern.test(pair));
+  return others.length === 0 ? undefined : others.join(';').trim();
+}
+
+/** Returns the lines of `Set-Cookie` that do not concern the gateway's cookies. */
+export function withoutOwnSetCookies(lines: string | readonly string[] | undefined): readonly string[] {
+  return [lines ?? []].flat().filter((line) => !ownPattern.test(line));
+}
+
+/** Reads and writes the cookies of one site. Their names are given without the common prefix. */
+export class Cookies {
+  readonly #prefix: string;
+  readonly #attributes: string;
+
+  /** `__Host-` keeps other hosts of the domain from setting a cookie. Like `Secure`, it requires HTTPS. */
+  constructor(publicUrl: string) {
+    const isSecure = publicUrl.startsWith('https:');
+    this.#prefix = isSecure ? '__Host-grapevine-' : 'grapevine-';
+    // With `Strict`, browsers would not send them when they return from the provider.
+    this.#attributes = `Path=/; HttpOnly; SameSite=Lax${isSecure ? '; Secure' : ''}`;
+  }
+
+  /** Returns the values in a `Cookie` header by name. Browsers send the oldest first. */
+  read(header: string | undefined): ReadonlyMap<string, string> {
+    const values = new Map<string, string>();
+    for (const pair of header?.split(';') ?? []) {
+      const [name = '', value = ''] = pair.trim().split('=');
+      if (name.startsWith(this.#prefix)) values.set(name.slice(this.#prefix.length), value);
+    }
+    return values;
+  }
+
+  lengthOf(name: string, value: string): number {
+    return this.#prefix.length + name.length + value.length;
+  }
+
+  /** Returns name and value of the header that sets a cookie. */
+  set(name: string, value: string, seconds: number): readonly [string, string] {
+    return ['set-cookie', `${this.#prefix}${name}=${value}; Max-Age=${seconds}; ${this.#attributes}`];
+  }
+
+  remove(name: string): readonly [string, string] {
+    return this.set(name, '', 0);
+  }
+}
