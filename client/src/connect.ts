@@ -21,6 +21,7 @@ import { type Copies, type Published, publishDrafts } from './publishing/publish
 import type { Job } from './queues/job.ts';
 import { type GroupReport, type GroupSettings, Queue, type WorkOptions } from './queues/queue.ts';
 import { readMessage } from './reading/by-id.ts';
+import { requiring } from './reading/consistency.ts';
 import { type CountOptions, type MessageCount, readCount } from './reading/counts.ts';
 import { OwnReads } from './reading/own-reads.ts';
 import { type Page, type PageFilter, type PageOptions, readPage } from './reading/pages.ts';
@@ -44,6 +45,7 @@ export type { OutboxStorage } from './publishing/outbox-storage.ts';
 export { JobRejected, RetryLater } from './queues/job.ts';
 export type { Topics } from './reading/selection.ts';
 export type { TokenSource } from './transport/credentials.ts';
+export { userKey } from './user-key.ts';
 export type {
   CountOptions,
   Erasure,
@@ -193,11 +195,15 @@ export class Grapevine {
 
   /**
    * Erases a message on all nodes, for good, and returns how many have the erasure on disk. Later reads of this client do not return the message.
-   * Retries safely. Throws `NOT_FOUND` if there is none that this client may erase.
+   * With `messages:post`, the earlier versions of its key are erased too. Retries safely. Throws `NOT_FOUND` if there is none that this client may erase.
    */
   async erase(id: string, { acks, signal }: EraseOptions = {}): Promise<{ readonly heldBy: number }> {
     type Data = { readonly eraseMessage: { readonly heldBy: number; readonly consistencyToken: string } };
-    const { eraseMessage } = await this.#api.graphql<Data>(documents.erase, { id, acks }, this.#call(signal));
+    // With the token, the node has all earlier versions that this client knows.
+    const { eraseMessage } = await this.#reads.read(
+      (required, call) => this.#api.graphql<Data>(documents.erase, { id, acks }, call, requiring(required)),
+      this.#call(signal),
+    );
     this.#api.coverage.add(eraseMessage.consistencyToken);
     return { heldBy: eraseMessage.heldBy };
   }

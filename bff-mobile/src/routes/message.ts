@@ -46,7 +46,7 @@ export const messageEndpoints = [
     tag: 'messages',
     summary: 'Erase a message',
     description:
-      'Erases the body, headers and other texts of the message on all nodes, also on those that are away now. Its id, position and proof remain; reading it then returns 410. A repeated request has the same result.',
+      'Erases the body, headers and other texts of the message on all nodes, also on those that are away now. Its id, position and proof remain; reading it then returns 410. A repeated request has the same result. With `messages:post`, callers erase their own messages, together with the earlier ones of the same key.',
     scope: operations.erase.scope,
     parameters: [idParameter, earlierToken],
     query: writeQuerySchema,
@@ -57,10 +57,11 @@ export const messageEndpoints = [
         headers: ['Grapevine-Consistency'],
       },
     ],
-    errors: ['DISK_FULL', 'DISK_FAILED', 'OUTCOME_UNKNOWN', 'INVALID_CURSOR', 'NOT_FOUND'],
+    errors: ['DISK_FULL', 'DISK_FAILED', 'OUTCOME_UNKNOWN', 'INVALID_CURSOR', 'NOT_FOUND', 'NOT_YET'],
     async handle({ request, caller, query }, { cluster }) {
       const joined = tokenJoiner(request);
-      const { token } = await cluster.erase(caller, { ids: [idOf(request)], ...query });
+      const consistency = requiredConsistency(request);
+      const { token } = await cluster.erase(caller, { ids: [idOf(request)], ...query, consistency });
       return { status: 204, headers: { [consistencyHeader]: joined(token) } };
     },
   }),

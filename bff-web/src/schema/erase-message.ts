@@ -26,7 +26,7 @@ builder.mutationField('eraseMessage', (t) =>
   t.field({
     type: ErasePayloadType,
     description:
-      'Erases the body, headers and other texts of a message on all nodes, also on those that are away now. Its id, position and proof remain. Erasing it again has the same result.',
+      'Erases the body, headers and other texts of a message on all nodes, also on those that are away now. Its id, position and proof remain. Erasing it again has the same result. With `messages:post`, callers erase their own messages, together with the earlier ones of the same key.',
     args: {
       id: t.arg.id({ required: true }),
       acks: t.arg.int({ description: 'Number of nodes that must have the request on disk. Default: 1.' }),
@@ -35,7 +35,8 @@ builder.mutationField('eraseMessage', (t) =>
     extensions: { ...rules },
     resolve: async (_root, { id, acks, timeoutMs }, { cluster, caller, consistency, reportToken }) => {
       const wanted = { ids: [id], acks: acks ?? undefined, timeoutMs: timeoutMs ?? undefined };
-      const { heldBy, token } = await cluster.erase(caller, parseInput(eraseRequestSchema, wanted, 'eraseMessage'));
+      const request = parseInput(eraseRequestSchema, wanted, 'eraseMessage');
+      const { heldBy, token } = await cluster.erase(caller, { ...request, consistency });
       const joined = joinTokens(token, consistency === undefined ? undefined : decodeToken(consistency));
       reportToken(joined);
       return { id, heldBy, consistencyToken: joined };

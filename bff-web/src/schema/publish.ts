@@ -9,6 +9,7 @@ import { requireTopicName } from '@grapevine/shared/contracts/topic-name.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { parseInput } from '@grapevine/shared/http/parse.ts';
 import type { Identity } from '@grapevine/shared/identity/identity.ts';
+import { draftAs } from '@grapevine/shared/identity/publish-rules.ts';
 import { topicScopes } from '@grapevine/shared/identity/scopes.ts';
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import { z } from 'zod';
@@ -133,8 +134,8 @@ async function messageOf(
     throw new GrapevineError('NOT_YET', 'The first message with this idempotency key is not readable yet.');
   }
   const { id, origin, seq, hlc } = result;
-  const { idempotencyKey: _idempotencyKey, ...content } = draft;
-  return { ...content, key: draft.key ?? null, id, origin, seq, hlc, author: identity.subject };
+  const { idempotencyKey: _idempotencyKey, ...content } = draftAs(identity, draft, 0);
+  return { ...content, key: content.key ?? null, id, origin, seq, hlc, author: identity.subject };
 }
 
 /** Authors get their own earlier messages also with a credential that only allows writing. */

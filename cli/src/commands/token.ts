@@ -33,6 +33,7 @@ export function addToken(program: Command, context: Context): void {
       `
 Examples:
   grapevine token --subject ada --ttl 7d
+  grapevine token --subject ada --scope 'messages:read:rooms/* messages:post:rooms/*'   # for a browser or phone
   grapevine token --scope 'messages:read cluster:read' --alg HS256`,
     );
   addDataDirOption(command);

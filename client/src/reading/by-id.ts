@@ -1,7 +1,7 @@
 import { documents } from '../documents.ts';
 import { type Message, type MessageData, messageFrom } from '../message.ts';
 import type { Api, CallOptions } from '../transport/api.ts';
-import { tokenOfPlace } from './consistency.ts';
+import { requiring, tokenOfPlace } from './consistency.ts';
 
 interface PlacedMessageData extends MessageData {
   readonly origin: string;
@@ -16,8 +16,7 @@ export async function readMessage<Body>(
   options: CallOptions,
 ): Promise<Message<Body> | undefined> {
   type Data = { readonly message: PlacedMessageData | null };
-  const headers = required === undefined ? {} : { 'grapevine-consistency': required };
-  const { message } = await api.graphql<Data>(documents.placedMessage, { id }, options, headers);
+  const { message } = await api.graphql<Data>(documents.placedMessage, { id }, options, requiring(required));
   if (message === null) return undefined;
   api.coverage.add(tokenOfPlace(message.origin, message.seq));
   return messageFrom<Body>(message);

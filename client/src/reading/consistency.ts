@@ -103,3 +103,8 @@ function bytesOf(token: string): string | undefined {
     return undefined;
   }
 }
+
+/** Returns the headers of a call for which a node must have everything that `token` covers. */
+export function requiring(token: string | undefined): Record<string, string> {
+  return token === undefined ? {} : { 'grapevine-consistency': token };
+}

@@ -21,6 +21,7 @@ import { type DispatcherOptions, type Handlers, routeOperations } from './dispat
 import { Failures } from './failures.ts';
 import { routeHealth } from './health-routes.ts';
 import { createRequestSeconds, observeStreams, timeRequests } from './http-metrics.ts';
+import { eraseHandler } from './messages/erase-handler.ts';
 import { messageHandlers } from './messages/message-handlers.ts';
 import { publishHandlers } from './messages/publish-handlers.ts';
 import { schemaHandlers } from './messages/schema-handlers.ts';
@@ -91,6 +92,7 @@ function nodeApi(options: NodeHttpOptions, streams: Streams): RequestListener {
     ...publishHandlers(service, batches),
     ...topicHandlers(service),
     ...messageHandlers(service, treeHash),
+    ...eraseHandler(service),
     ...streamHandlers(service, streams),
     ...relayHandlers(streams.relay),
     ...schemaHandlers(service, options.maxBodyBytes),

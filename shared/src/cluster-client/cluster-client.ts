@@ -14,6 +14,7 @@ import {
 import type { MessageProof } from '../contracts/proof.ts';
 import type { PublishRequestInput, PublishResponse } from '../contracts/publish.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
+import { hasScope } from '../identity/identity.ts';
 import type { Stoppable } from '../process/lifecycle.ts';
 import { hasAllKeys } from './call.ts';
 import type { Caller } from './caller.ts';
@@ -267,7 +268,9 @@ export class ClusterClient implements Stoppable {
    * the nodes asked has all of them, or the caller may not erase them.
    */
   async erase(caller: Caller, request: RequestOf<'erase'>): Promise<ResponseOf<'erase'>> {
-    const erased = await this.find(caller, 'erase', request).finally(() => this.#wrote(undefined));
+    // Only an end user's erasure depends on other messages. The others also have to work at nodes of release 0.2.0, which reject the token.
+    const consistency = hasScope(caller.identity, 'messages:erase') ? undefined : request.consistency;
+    const erased = await this.find(caller, 'erase', { ...request, consistency }).finally(() => this.#wrote(undefined));
     if (erased !== undefined) return erased;
     const which = request.ids.length === 1 ? `message ${request.ids[0]}` : 'one of these messages';
     throw new GrapevineError('NOT_FOUND', `There is no ${which} that this caller may erase.`);

@@ -9,7 +9,8 @@ const startPage: Pick<RouteInput, 'redirect' | 'scopes' | 'methods'> = {
   scopes: 'public',
   methods: [...pages],
 };
-const readersAndWriters = [operations.readPage.scope, operations.publish.scope];
+const publishers = [...operations.publish.scope];
+const readersAndWriters = [operations.readPage.scope, ...publishers];
 const schemaUsers = [...operations.readSchema.scope];
 /** Each field of the GraphQL schema also requires its own scope. */
 const webApi: RouteInput = {
@@ -26,7 +27,7 @@ const mobileApi: RouteInput = {
   name: 'mobile',
   path: '/mobile/v1/**',
   cache: true,
-  scopes: { read: operations.readPage.scope, write: operations.publish.scope, DELETE: operations.erase.scope },
+  scopes: { read: operations.readPage.scope, write: publishers, DELETE: [...operations.erase.scope] },
 };
 /** Calls of services. Their protocols send reads as POST too, so the path decides which scope a call needs. */
 const calls = (name: string, path: string, needed: RouteInput['scopes']): RouteInput => ({
@@ -119,7 +120,7 @@ export const builtInRoutes: RouteInput[] = [
     ...mobileCalls,
     name: 'mobile-presence',
     path: '/mobile/v1/topics/{topic}/presence/{session}',
-    scopes: operations.publish.scope,
+    scopes: publishers,
   },
   { ...mobileApi, name: 'mobile-topic', path: '/mobile/v1/topics/{topic}/**' },
   schemasApi,
@@ -127,13 +128,13 @@ export const builtInRoutes: RouteInput[] = [
   queuesApi,
   { ...queuesApi, name: 'mobile-queue', path: '/mobile/v1/queues/{group}/**' },
   mobileApi,
-  calls('service-publish', '/grapevine.v1.Messages/Publish', operations.publish.scope),
-  calls('service-publish-stream', '/grapevine.v1.Messages/PublishStream', operations.publish.scope),
+  calls('service-publish', '/grapevine.v1.Messages/Publish', publishers),
+  calls('service-publish-stream', '/grapevine.v1.Messages/PublishStream', publishers),
   calls('service-messages', '/grapevine.v1.Messages/**', operations.readPage.scope),
   { ...calls('service-lease', '/grapevine.v1.Queues/Lease', operations.lease.scope), longPoll: true },
   calls('service-queues', '/grapevine.v1.Queues/**', operations.lease.scope),
-  calls('service-signal', '/grapevine.v1.Presence/SendSignal', operations.publish.scope),
-  calls('service-join', '/grapevine.v1.Presence/Join', operations.publish.scope),
+  calls('service-signal', '/grapevine.v1.Presence/SendSignal', publishers),
+  calls('service-join', '/grapevine.v1.Presence/Join', publishers),
   calls('service-presence', '/grapevine.v1.Presence/**', operations.readPage.scope),
   calls('service-cluster', '/grapevine.v1.Cluster/**', operations.heads.scope),
   calls('service-health', '/grpc.health.v1.Health/**', 'public'),

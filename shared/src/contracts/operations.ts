@@ -82,7 +82,7 @@ const messageOperations = {
   publish: {
     method: 'POST',
     path: '/v1/messages',
-    scope: 'messages:write',
+    scope: ['messages:write', 'messages:post'],
     body: publishRequestSchema,
     invalidBody: (issues) =>
       issues.every(({ path }) => path.length === 3 && path[2] === 'topic') ? 'INVALID_TOPIC' : 'INVALID_ARGUMENT',
@@ -165,7 +165,9 @@ const messageOperations = {
   erase: {
     method: 'POST',
     path: '/v1/erasures',
-    scope: 'messages:erase',
+    scope: ['messages:erase', 'messages:post'],
+    /** Nodes of release 0.2.0 reject it. */
+    query: consistentQuery,
     body: api.eraseRequestSchema,
     // The largest number of ids takes 7 KB.
     maxBytes: 16 * kib,
@@ -177,7 +179,7 @@ const messageOperations = {
 } as const satisfies Record<string, Operation>;
 
 /** Callers that may read or write a topic may use its schema. */
-const schemaUse = { scope: ['messages:read', 'messages:write'], node: 'withData' } as const;
+const schemaUse = { scope: ['messages:read', 'messages:write', 'messages:post'], node: 'withData' } as const;
 const ofSchema = {
   ...schemaUse,
   params: { pattern: (text: string) => parseInput(topicPatternSchema, text, 'pattern') },

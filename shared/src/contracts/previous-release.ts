@@ -11,6 +11,8 @@ export const previousRelease = {
   greetingVersion: 1,
   /** Its identity headers can end with a second member `scp` that has only some of the scopes. Scopes contain no brackets. */
   repeatedScopes: /,"scp":\[[^\]]*\]\}$/,
+  /** It fails with status 500 on an identity header that shows it any other scope. */
+  scopes: /^(?:messages:(?:read|write|erase)|queues:work|cluster:(?:read|admin))(?::|$)/,
   /** Sent with every call. While any BFF calls one of its nodes without this header, the node leaves the watermarks out of all cursors. */
   requiredHeaders: { [watermarksHeader]: '' },
   /** Its owners respond to these with `NOT_FOUND`, which counts as success. Without `abandon`, lost jobs return when their leases end. */

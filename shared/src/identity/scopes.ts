@@ -6,6 +6,7 @@ import { topicPatternSchema } from '../contracts/topic-pattern.ts';
 export const scopes = [
   'messages:read',
   'messages:write',
+  'messages:post',
   'messages:erase',
   'queues:work',
   'cluster:read',
@@ -17,6 +18,7 @@ export type Scope = (typeof scopes)[number];
 export const topicScopes = [
   'messages:read',
   'messages:write',
+  'messages:post',
   'messages:erase',
   'queues:work',
 ] as const satisfies readonly Scope[];

@@ -72,6 +72,7 @@ interface ScopeHolder {
 const known: Record<TopicScope, WeakMap<ScopeHolder, TopicAccess>> = {
   'messages:read': new WeakMap(),
   'messages:write': new WeakMap(),
+  'messages:post': new WeakMap(),
   'messages:erase': new WeakMap(),
   'queues:work': new WeakMap(),
 };

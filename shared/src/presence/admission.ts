@@ -3,6 +3,7 @@ import { isDeeperThan } from '../contracts/json-depth.ts';
 import { requireTopicName } from '../contracts/topic-name.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
 import type { Identity } from '../identity/identity.ts';
+import type { TopicScope } from '../identity/scopes.ts';
 import { topicAccess } from '../identity/topic-access.ts';
 
 /** Levels of arrays and objects in a body or state. Decoders of protobuf take about 100 levels, and need two or three for each of these. */
@@ -11,10 +12,11 @@ const maxDepth = 16;
 /** Tells the connections or devices of one principal apart. */
 export const sessionSchema = z.string().regex(/^[\w-]{1,64}$/, 'expected 1 to 64 of A-Z a-z 0-9 _ -');
 
-/** Throws `INVALID_TOPIC`, or `FORBIDDEN` unless the caller has `scope` for the topic. */
-export function requireTopic(identity: Identity, scope: 'messages:read' | 'messages:write', topic: string): void {
-  if (topicAccess(identity, scope).allows(requireTopicName(topic))) return;
-  throw new GrapevineError('FORBIDDEN', `This requires the scope ${scope} for the topic ${topic}.`);
+/** Throws `INVALID_TOPIC`, or `FORBIDDEN` unless the caller has one of these scopes for the topic. */
+export function requireTopic(identity: Identity, anyOf: readonly TopicScope[], topic: string): void {
+  requireTopicName(topic);
+  if (anyOf.some((scope) => topicAccess(identity, scope).allows(topic))) return;
+  throw new GrapevineError('FORBIDDEN', `This requires the scope ${anyOf.join(' or ')} for the topic ${topic}.`);
 }
 
 /** Returns the JSON of a body or state. Throws `INVALID_ARGUMENT` and `PAYLOAD_TOO_LARGE`. */

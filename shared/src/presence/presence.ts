@@ -2,6 +2,7 @@ import { hash } from 'node:crypto';
 import type { Registry } from 'prom-client';
 import type { Caller } from '../cluster-client/caller.ts';
 import type { PresenceConfig } from '../config/presence-schema.ts';
+import { operations } from '../contracts/operations.ts';
 import { type Claim, listLifeMs, type MemberList } from '../contracts/relay.ts';
 import { toGrapevineError } from '../errors/grapevine-error.ts';
 import { parseInput } from '../http/parse.ts';
@@ -38,7 +39,7 @@ export interface JoinRequest {
 }
 
 /**
- * Signals and presence for the clients of one BFF. Sending and joining require `messages:write` for the topic, reading `messages:read`. Methods
+ * Signals and presence for the clients of one BFF. Sending and joining require `messages:write` or `messages:post` for the topic, reading `messages:read`. Methods
  * throw `GrapevineError`; `UNAVAILABLE` means that no node has confirmed the call. Readers end when the caller's signal is aborted.
  */
 export class Presence {
@@ -73,7 +74,7 @@ export class Presence {
   /** Sends a signal to the current readers of a topic, at most once. */
   signal({ identity }: Caller, topic: string, body: unknown): Promise<void> {
     return this.#counting(async () => {
-      requireTopic(identity, 'messages:write', topic);
+      requireTopic(identity, operations.publish.scope, topic);
       const text = jsonWithin(this.#config.maxSignalBytes, body, 'body');
       await this.#rate.count(identity.subject);
       await this.#own.signal({ topic, author: identity.subject, body: text });
@@ -177,7 +178,7 @@ export class Presence {
 
   #watch({ identity }: Caller, topic: string): Promise<WatchedTopic> {
     return this.#counting(async () => {
-      requireTopic(identity, 'messages:read', topic);
+      requireTopic(identity, ['messages:read'], topic);
       return await this.#watched.open(topic, identity.subject);
     });
   }
@@ -191,7 +192,7 @@ export class Presence {
   }
 
   async #claimOf({ identity }: Caller, request: Omit<JoinRequest, 'state'>, state: string | null): Promise<Claim> {
-    requireTopic(identity, 'messages:write', request.topic);
+    requireTopic(identity, operations.publish.scope, request.topic);
     const session = parseInput(sessionSchema, request.session, 'session');
     const author = identity.subject;
     await this.#rate.count(author);

@@ -1,7 +1,6 @@
 import { encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
 import { namedTopics, parseSelection, selects, selectsTopic } from '@grapevine/shared/contracts/selection.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { type TopicAccess, topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { NodeFacade } from '../../node-facade.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
@@ -17,7 +16,7 @@ import { messageProof, type ProvablePlace } from './message-proof.ts';
 export function messageHandlers(
   service: NodeFacade,
   treeHash: TreeHash,
-): Handlers<'readMessages' | 'readMessage' | 'proveMessage' | 'sync' | 'erase'> {
+): Handlers<'readMessages' | 'readMessage' | 'proveMessage' | 'sync'> {
   return {
     async readMessages({ ids }, { identity }) {
       const views = viewsFor(identity, service);
@@ -62,17 +61,6 @@ export function messageHandlers(
         }),
       };
     },
-    async erase({ ids, acks, timeoutMs }, { identity, response }) {
-      const access = topicAccess(identity, 'messages:erase');
-      const missing = ids.findIndex((id) => !isErasable(service, access, id));
-      if (missing !== -1) {
-        const detail = `Node ${service.name} has no message ${ids[missing]} that this caller may erase.`;
-        throw new GrapevineError('NOT_FOUND', detail, { extensions: { message: missing } });
-      }
-      const { results, token, acknowledged } = await service.erase(identity.subject, ids, { acks, timeoutMs });
-      response.statusCode = acknowledged ? 201 : 202;
-      return { heldBy: Math.min(...results.map((result) => result.heldBy)), token };
-    },
   };
 }
 
@@ -91,10 +79,4 @@ function requirePlace(views: ReadableViews, node: string, id: string): Pick<Prov
   const place = views.locate(id);
   if (place === undefined) throw new GrapevineError('NOT_FOUND', `Node ${node} has no message ${id}.`);
   return place;
-}
-
-/** If retention has erased a message, its topic is unknown, so only callers with access to all topics can erase it. */
-function isErasable({ views }: NodeFacade, access: TopicAccess, id: string): boolean {
-  const topic = views.topicOfMessage(id);
-  return topic === undefined ? access.isUnlimited && views.locate(id) !== undefined : access.allows(topic);
 }

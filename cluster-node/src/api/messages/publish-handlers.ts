@@ -1,10 +1,8 @@
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import type { PublishRequest, PublishResponse } from '@grapevine/shared/contracts/publish.ts';
 import type { PublishInBatch } from '@grapevine/shared/contracts/publish-batch.ts';
-import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { type Identity, requireScope } from '@grapevine/shared/identity/identity.ts';
-import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
-import { isInternalTopic } from '@grapevine/shared/log/internal-topics.ts';
+import { draftAs } from '@grapevine/shared/identity/publish-rules.ts';
 import { traced } from '@grapevine/shared/telemetry/tracing/current-span.ts';
 import type { NodeFacade } from '../../node-facade.ts';
 import { decodeBody, type Handlers } from '../dispatcher.ts';
@@ -20,7 +18,7 @@ export function publishHandlers(
   const inBatch: BatchRoute<PublishInBatch, PublishRequest> = {
     path,
     decode(identity, { request }) {
-      requireScope(identity, scope);
+      requireScope(identity, ...scope);
       return decodeBody(operations.publish, request);
     },
     serve: async (identity, [request]) => [await publish(service, identity, request)],
@@ -40,22 +38,13 @@ async function publish(
   identity: Identity,
   request: PublishRequest,
 ): Promise<{ readonly status: 201 | 202; readonly body: PublishResponse }> {
-  requireTopics(identity, request);
+  const messages = request.messages.map((draft, index) => draftAs(identity, draft, index));
   // The span covers the time in the queue, the flush and the wait for other nodes.
   const { acknowledged, results, token } = await traced(
     'publish',
     'internal',
-    { 'grapevine.messages': request.messages.length },
-    () => service.publish(identity.subject, request),
+    { 'grapevine.messages': messages.length },
+    () => service.publish(identity.subject, { ...request, messages }),
   );
   return { status: acknowledged ? 201 : 202, body: { results: [...results], token } };
-}
-
-/** Throws `FORBIDDEN` with the index of the first message whose topic the caller may not write. */
-function requireTopics(identity: Identity, { messages }: PublishRequest): void {
-  const writable = topicAccess(identity, scope);
-  const message = messages.findIndex(({ topic }) => !writable.allows(topic) || isInternalTopic(topic));
-  if (message === -1) return;
-  const detail = `This requires the scope ${scope} for the topic ${messages[message]?.topic}.`;
-  throw new GrapevineError('FORBIDDEN', detail, { extensions: { message } });
 }

@@ -8,6 +8,7 @@ import { erasuresTopic, recordMark } from '@grapevine/shared/log/internal-topics
 import { hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { EntryDraft } from '../../replication/core/entry-draft.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
+import { unlessDamaged } from '../store/damage.ts';
 import type { Views } from './views.ts';
 
 /** Records that erase messages have 1 in this place. */
@@ -28,11 +29,14 @@ export function endRecord(
   const replacement = views.message(id)?.entry;
   if (replacement === undefined || replacement.headers[groupHeader] === everyGroup) return undefined;
   const ended: string[] = [];
-  for (const earlier of views.earlierOfKey(replacement, maxEarlier)) {
-    if (repetitionOf(earlier.entry.headers) !== undefined) ended.push(earlier.id);
-    // This one replaces all before it, and gets its own record if it is erased.
-    if (earlier.entry.headers[groupHeader] === undefined) break;
-  }
+  // Damage to an earlier message must not prevent the erasure.
+  unlessDamaged(() => {
+    for (const earlier of views.earlierOfKey(replacement).take(maxEarlier)) {
+      if (repetitionOf(earlier.entry.headers) !== undefined) ended.push(earlier.id);
+      // This one replaces all before it, and gets its own record if it is erased.
+      if (earlier.entry.headers[groupHeader] === undefined) break;
+    }
+  });
   if (ended.length === 0) return undefined;
   const group = new TextEncoder().encode(replacement.headers[groupHeader] ?? everyGroup);
   const writer = new ByteWriter(4 + group.length + ended.length * hashLength);

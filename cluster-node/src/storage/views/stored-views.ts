@@ -9,7 +9,6 @@ import { erasuresTopic, isInternalTopic } from '@grapevine/shared/log/internal-t
 import type { ClosedLogs } from '../../replication/closed-logs/closed-logs.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import { type Segment, segmentFirstHlc } from '../../replication/wire/segment.ts';
-import { unlessDamaged } from '../store/damage.ts';
 import type { Indexes } from '../store/indexes.ts';
 import type { Change, KeyValueReader } from '../store/key-value.ts';
 import { firstKey, lastKey, postingKey, seqKey, seqOfKey, successor, topicKey, topicOfKey } from '../store/keys.ts';
@@ -32,7 +31,7 @@ import { keyOfTopic } from './state-records.ts';
 import type { StoredEntry } from './stored-entry.ts';
 import type { StoredHeads } from './stored-heads.ts';
 import { decodeTopicRecord, emptyTopic, topicOf } from './topic-record.ts';
-import { isNewestOfKey, placesBefore, type Walk, walkKey, walkState } from './topic-state.ts';
+import { isNewestOfKey, type Walk, walkKey, walkState } from './topic-state.ts';
 import { countUnread, unreadAfter, unreadSince } from './unread-count.ts';
 import { unreadFrom } from './unread-from.ts';
 import type { Page, PageQuery, Views } from './views.ts';
@@ -155,9 +154,13 @@ export class StoredViews implements Views {
       .toArray();
   }
 
-  earlierOfKey(entry: LocalEntry, limit: number): StoredEntry[] {
-    const places = unlessDamaged(() => placesBefore(this.#reader, entry, limit)) ?? [];
-    return places.flatMap(({ origin, seq }) => unlessDamaged(() => this.entry(origin, seq)) ?? []);
+  *earlierOfKey(entry: LocalEntry): Generator<StoredEntry> {
+    if (entry.key === undefined) return;
+    const earlier = walkKey(this.#reader, keyOfTopic(entry.topic, entry.key), { forward: false, from: entry });
+    for (const { origin, firstSeq, seq } of earlier) {
+      const stored = this.readable(origin, firstSeq, seq);
+      if (stored !== undefined) yield stored;
+    }
   }
 
   hasEnded(id: string, group: string): boolean {

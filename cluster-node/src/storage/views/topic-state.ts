@@ -117,12 +117,6 @@ export function isNewestOfKey(reader: KeyValueReader, entry: LocalEntry): boolea
   return newest !== undefined && compareMessages(newest, entry) === 0;
 }
 
-/** The visible messages that have the key of `entry` and come before it, newest first. */
-export function placesBefore(reader: KeyValueReader, entry: LocalEntry, limit: number): KeyedMessage[] {
-  if (entry.key === undefined) return [];
-  return walkKey(reader, keyOfTopic(entry.topic, entry.key), { forward: false, from: entry }).take(limit).toArray();
-}
-
 /** In topic order after `from`, or in reverse order before it. */
 export interface Walk {
   readonly forward: boolean;

@@ -65,8 +65,8 @@ export interface Views {
    * message when a client retries. Only `id` itself if the message has no key or cannot be read. Throws `DataDamage` if a copy is damaged.
    */
   copiesOf(id: string): readonly string[];
-  /** The messages before `entry` that have its topic and key, newest first. At most `limit`; damaged ones are left out. */
-  earlierOfKey(entry: LocalEntry, limit: number): StoredEntry[];
+  /** The messages before `entry` that have its topic and key, newest first. Read them without an `await` in between. Throws `DataDamage`. */
+  earlierOfKey(entry: LocalEntry): IteratorObject<StoredEntry>;
   /** Whether a message that is erased had replaced the repeated message `id` for this group. */
   hasEnded(id: string, group: string): boolean;
   entry(origin: string, seq: number): StoredEntry | undefined;

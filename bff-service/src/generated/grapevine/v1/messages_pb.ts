@@ -667,7 +667,7 @@ export const SubscribeResponseSchema: GenMessage<SubscribeResponse> = /*@__PURE_
  */
 export const Messages: GenService<{
   /**
-   * Stores a message. Requires the scope `messages:write` for its topic.
+   * Stores a message. Requires the scope `messages:write` or `messages:post` for its topic.
    *
    * @generated from rpc grapevine.v1.Messages.Publish
    */

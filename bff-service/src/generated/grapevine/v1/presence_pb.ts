@@ -258,7 +258,7 @@ export const WatchMembersResponseSchema: GenMessage<WatchMembersResponse> = /*@_
  */
 export const Presence: GenService<{
   /**
-   * Sends a signal to the current readers of a topic, at most once. Requires the scope `messages:write` for the topic.
+   * Sends a signal to the current readers of a topic, at most once. Requires the scope `messages:write` or `messages:post` for the topic.
    *
    * @generated from rpc grapevine.v1.Presence.SendSignal
    */
@@ -279,7 +279,7 @@ export const Presence: GenService<{
   },
   /**
    * Makes the caller a member of a topic until the call ends. To change the state, join with the same session, then cancel the earlier call.
-   * Requires the scope `messages:write` for the topic.
+   * Requires the scope `messages:write` or `messages:post` for the topic.
    *
    * @generated from rpc grapevine.v1.Presence.Join
    */

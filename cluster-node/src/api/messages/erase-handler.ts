@@ -1,0 +1,59 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { limits } from '@grapevine/shared/contracts/limits.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import type { Identity } from '@grapevine/shared/identity/identity.ts';
+import { mayPost } from '@grapevine/shared/identity/publish-rules.ts';
+import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
+import type { NodeFacade } from '../../node-facade.ts';
+import type { LocalEntry } from '../../replication/wire/archived-record.ts';
+import type { Views } from '../../storage/views/views.ts';
+import type { Handlers } from '../dispatcher.ts';
+
+/** `messages:erase` erases exactly the messages that are named. `messages:post` erases the caller's own, with their earlier versions. */
+export function eraseHandler(service: NodeFacade): Handlers<'erase'> {
+  return {
+    async erase({ ids, acks, timeoutMs }, { identity, response }) {
+      const { views } = service;
+      const asAuthor = ids.filter((id) => !mayEraseAny(views, identity, id));
+      const refused = asAuthor.find((id) => !mayEraseOwn(views, identity, id));
+      if (refused !== undefined) {
+        const detail = `Node ${service.name} has no message ${refused} that this caller may erase.`;
+        throw new GrapevineError('NOT_FOUND', detail, { extensions: { message: ids.indexOf(refused) } });
+      }
+      // The named messages come last: after a failure, a retry needs them to find the remaining versions.
+      for (const id of asAuthor) await eraseEarlierVersions(service, identity.subject, id);
+      const { results, token, acknowledged } = await service.erase(identity.subject, ids, { acks, timeoutMs });
+      response.statusCode = acknowledged ? 201 : 202;
+      return { heldBy: Math.min(...results.map((result) => result.heldBy)), token };
+    },
+  };
+}
+
+/** If retention has erased a message, its topic is unknown, so only callers with access to all topics can erase it. */
+function mayEraseAny(views: Views, identity: Identity, id: string): boolean {
+  const access = topicAccess(identity, 'messages:erase');
+  const topic = views.topicOfMessage(id);
+  return topic === undefined ? access.isUnlimited && views.locate(id) !== undefined : access.allows(topic);
+}
+
+/** An erased message has no author any more. Erasing it again changes nothing, and has to succeed for a caller that retries. */
+function mayEraseOwn(views: Views, identity: Identity, id: string): boolean {
+  const topic = views.topicOfMessage(id);
+  if (topic === undefined || !mayPost(identity, topic)) return false;
+  const stored = views.message(id);
+  return stored === undefined || stored.entry.author === identity.subject;
+}
+
+/**
+ * Erases the messages of `author` that have the key of the message `id` and come before it. Otherwise the previous one would return to the
+ * topic's state. A history can be of any length, so it is erased in parts, between which the node serves other requests.
+ */
+async function eraseEarlierVersions(service: NodeFacade, author: string, id: string): Promise<void> {
+  let from: LocalEntry | undefined = service.views.message(id)?.entry;
+  while (from !== undefined) {
+    const part = service.views.earlierOfKey(from).take(limits.idsPerRead).toArray();
+    const own = part.filter(({ entry }) => entry.author === author).map((stored) => stored.id);
+    await (own.length === 0 ? nextTurn() : service.erase(author, own, { acks: 1, timeoutMs: 0 }));
+    from = part.at(-1)?.entry;
+  }
+}

@@ -1,0 +1,54 @@
+/** What a caller may publish: anything with `messages:write`, and only what concerns itself with `messages:post`. */
+import type { Draft } from '../contracts/message.ts';
+import { isDeadLetterTopic } from '../contracts/queue-headers.ts';
+import { isUserKey, userKey } from '../contracts/user-key.ts';
+import { GrapevineError } from '../errors/grapevine-error.ts';
+import { utf8Length } from '../log/bytes.ts';
+import { entryLimits } from '../log/entry.ts';
+import { isInternalTopic } from '../log/internal-topics.ts';
+import type { Identity } from './identity.ts';
+import { topicAccess } from './topic-access.ts';
+
+/** Headers with this prefix say when, to which group and in whose name a message is delivered. */
+const reservedHeaderPrefix = 'grapevine-';
+/** Bridges keep their positions and the name of the cluster in these topics. */
+const bridgeTopicPrefix = 'bridge/';
+
+/** Whether the caller may publish to `topic` as an end user. No pattern includes the topics whose messages Grapevine itself acts on. */
+export function mayPost(identity: Identity, topic: string): boolean {
+  return topicAccess(identity, 'messages:post').allows(topic) && !isSystemTopic(topic);
+}
+
+/**
+ * Returns a message as it is stored for this caller. Throws `FORBIDDEN`, or `INVALID_ARGUMENT` if its key is too long for an end user. The
+ * error has `index` as its extension `message`.
+ */
+export function draftAs(identity: Identity, draft: Draft, index: number): Draft {
+  const { topic, key, headers } = draft;
+  if (topicAccess(identity, 'messages:write').allows(topic) && !isInternalTopic(topic)) return draft;
+  const place = { extensions: { message: index } };
+  if (!mayPost(identity, topic)) {
+    const needed = isSystemTopic(topic) ? 'messages:write' : 'messages:write or messages:post';
+    throw new GrapevineError('FORBIDDEN', `This requires the scope ${needed} for the topic ${topic}.`, place);
+  }
+  const reserved = Object.keys(headers).find((name) => name.startsWith(reservedHeaderPrefix));
+  if (reserved !== undefined) {
+    throw new GrapevineError('FORBIDDEN', `The header ${reserved} requires the scope messages:write.`, place);
+  }
+  if (key === undefined) return draft;
+  // A key that the caller has read from a message is already in the stored form.
+  const stored = isUserKey(key) ? key : userKey(identity.subject, key);
+  if (!stored.startsWith(userKey(identity.subject, ''))) {
+    throw new GrapevineError('FORBIDDEN', `The key ${JSON.stringify(key)} belongs to another principal.`, place);
+  }
+  const bytes = utf8Length(stored);
+  if (bytes > entryLimits.key) {
+    const detail = `key: found ${bytes} bytes of UTF-8 together with its author's name, expected at most ${entryLimits.key}.`;
+    throw new GrapevineError('INVALID_ARGUMENT', detail, place);
+  }
+  return { ...draft, key: stored };
+}
+
+function isSystemTopic(topic: string): boolean {
+  return isInternalTopic(topic) || isDeadLetterTopic(topic) || topic.startsWith(bridgeTopicPrefix);
+}
