@@ -62,7 +62,11 @@ test('routes are shown as configured, with their defaults', async () => {
       priority: 'normal',
       cache: true,
       optional: false,
-      scopes: { read: 'messages:read', write: 'messages:write', DELETE: 'messages:erase' },
+      scopes: {
+        read: 'messages:read',
+        write: ['messages:write', 'messages:post'],
+        DELETE: ['messages:erase', 'messages:post'],
+      },
       requestHeaders: { set: {}, remove: [] },
       answerHeaders: { set: {}, remove: [] },
       longPoll: false,
