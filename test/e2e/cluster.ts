@@ -31,6 +31,8 @@ export interface ClusterOptions {
   readonly basePort?: number;
   /** Runs all services in one process. The number of nodes then depends on the data folder, unless `nodes` is given. */
   readonly single?: boolean;
+  /** Path of a configuration file. */
+  readonly config?: string;
   /** Settings, such as `GRAPEVINE_GATEWAY__DRAIN_MS`. */
   readonly environment?: Readonly<Record<string, string>>;
   /** The folder of the checkout whose programs run. Default: this checkout. */
@@ -87,6 +89,7 @@ export class Cluster {
     single = false,
     nodes = single ? undefined : defaultNodes,
     basePort,
+    config,
     environment = {},
     checkout,
   }: ClusterOptions & { readonly basePort: number }) {
@@ -95,6 +98,7 @@ export class Cluster {
     const flags = ['--data-dir', dataDir, '--base-port', `${basePort}`, '--json'];
     if (nodes !== undefined) flags.push('--nodes', `${nodes}`);
     if (single) flags.push('--single');
+    if (config !== undefined) flags.push('--config', config);
     const { child, ended } = spawnGrapevine(['up', ...flags], environment, checkout);
     this.#child = child;
     this.ended = ended.then((ending) => {

@@ -135,6 +135,20 @@ describe('an API key', () => {
     assert.match(new TextDecoder().decode((await lasting?.read())?.value), /the server goes away/);
   });
 
+  test('an open stream ends when its key loses a scope for own services', async () => {
+    const grant = async (...ownScopes: string[]): Promise<void> => {
+      write(files.apiKeysFile, keysOf({ ...entryOf(ada), ownScopes }));
+      await credentials.reload();
+    };
+    gateway.web.respondWith((_request, response) => {
+      response.writeHead(200, { 'content-type': 'text/event-stream' }).write('data: 1\n\n');
+    });
+    await grant('orders:read', 'orders:write');
+    const stream = await fetch(`${gateway.url}/web/graphql`, { headers: { 'x-api-key': ada.key } });
+    await grant('orders:write');
+    assert.match(await stream.text(), /the server goes away/);
+  });
+
   test('becomes invalid when it is removed from the file', async () => {
     assert.equal(await outcome({ 'x-api-key': ada.key }), '200');
     write(files.apiKeysFile, keysOf(entryOf(bob)));

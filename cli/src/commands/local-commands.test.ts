@@ -38,6 +38,8 @@ test('--json prints tokens and keys with their id and expiry', async () => {
 test('token rejects unknown scopes, lifetimes and algorithms', async () => {
   const cases = [
     ['--scope', 'everything', /There is no scope everything; expected some of messages:read/],
+    ['--own-scope', 'messages:read', /Those of Grapevine go into --scope/],
+    ['--claim', 'sub=ada', /Expected name=text, with a name other than/],
     ['--ttl', '5', /Expected a duration such as 90s/],
     ['--alg', 'none', /Allowed choices are EdDSA, HS256/],
     ['--subject', '', /Expected 1 to 256 characters/],

@@ -1,7 +1,7 @@
 import { loadConfig } from '@grapevine/shared/config/load.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { systemRandom } from '@grapevine/shared/ports/random.ts';
-import { type Command, Option } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import { addDataDirOption, type DataDirOptions, dataDirOf } from '../calls/target.ts';
 import type { Context } from '../context.ts';
 import { secretsDir } from '../supervisor/plan.ts';
@@ -13,6 +13,7 @@ import { readTokenKey, type TokenAlgorithm, tokenAlgorithms } from '../tokens/to
 interface TokenOptions extends DataDirOptions, PrincipalOptions {
   readonly ttl: number;
   readonly alg: TokenAlgorithm;
+  readonly claim?: Readonly<Record<string, string>>;
   readonly config?: string;
   readonly json?: boolean;
 }
@@ -26,6 +27,7 @@ export function addToken(program: Command, context: Context): void {
       new Option('--ttl <duration>', 'lifetime, such as 15m, 12h or 30d').argParser(parseDuration).default(3_600, '1h'),
     )
     .addOption(new Option('--alg <algorithm>', 'signature algorithm').choices([...tokenAlgorithms]).default('EdDSA'))
+    .option('--claim <name=text>', 'a further claim; can be repeated', addClaim)
     .option('--config <file>', 'configuration file, for issuer and audience')
     .option('--json', 'print {"token", "expiresInSeconds"}')
     .addHelpText(
@@ -34,15 +36,25 @@ export function addToken(program: Command, context: Context): void {
 Examples:
   grapevine token --subject ada --ttl 7d
   grapevine token --subject ada --scope 'messages:read:rooms/* messages:post:rooms/*'   # for a browser or phone
-  grapevine token --scope 'messages:read cluster:read' --alg HS256`,
+  grapevine token --scope 'messages:read cluster:read' --alg HS256
+  grapevine token --own-scope orders:read --claim email=ada@example.org`,
     );
   addDataDirOption(command);
   command.action(async (options: TokenOptions) => {
     const { issuer, audience } = loadConfig({ file: options.config, environment: context.host.env }).gateway.auth;
     const key = await readTokenKey(secretsDir(dataDirOf(context, options)), options.alg);
-    const { subject, scope, ttl, alg } = options;
-    const claims = { subject, scopes: scope, ttlSeconds: ttl, issuer, audience };
+    const { subject, scope, ownScope = [], claim, ttl, alg } = options;
+    const claims = { subject, scopes: [...scope, ...ownScope], ttlSeconds: ttl, issuer, audience, others: claim };
     const token = await signToken(claims, alg, key, systemClock, systemRandom);
     context.stdout.write(`${options.json === true ? JSON.stringify({ token, expiresInSeconds: ttl }) : token}\n`);
   });
+}
+
+/** Claims that the command sets itself, or that are not text. */
+const reservedClaims = ['iss', 'aud', 'sub', 'scope', 'iat', 'exp', 'nbf', 'jti'];
+
+function addClaim(text: string, claims: TokenOptions['claim']): TokenOptions['claim'] {
+  const [, name, value = ''] = /^([^=]+)=(.*)$/s.exec(text) ?? [];
+  if (name !== undefined && !reservedClaims.includes(name)) return { ...claims, [name]: value };
+  throw new InvalidArgumentError(`Expected name=text, with a name other than ${reservedClaims.join(', ')}.`);
 }

@@ -1,3 +1,5 @@
+import { maxOwnScopes } from '@grapevine/shared/identity/api-key.ts';
+import { isOwnScope } from '@grapevine/shared/identity/own-scopes.ts';
 import { type GrantedScope, isGrantedScope, maxScopesLength, scopes } from '@grapevine/shared/identity/scopes.ts';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { CommandError } from '../command-error.ts';
@@ -6,6 +8,7 @@ import { exitCodes } from '../exit-codes.ts';
 /** The principal of a credential, and what it allows. */
 export interface PrincipalOptions {
   readonly scope: readonly GrantedScope[];
+  readonly ownScope?: readonly string[];
   readonly subject: string;
 }
 
@@ -18,6 +21,11 @@ export function addPrincipalOptions(command: Command): Command {
       )
         .argParser(parseScopeList)
         .default(['messages:read', 'messages:write'], 'messages:read messages:write'),
+    )
+    .option(
+      '--own-scope <scopes>',
+      'scopes for your own services, separated by spaces, such as orders:read',
+      parseOwnScopes,
     )
     .option('--subject <name>', 'principal; becomes the author of what it publishes', parseSubject, 'cli');
 }
@@ -34,9 +42,17 @@ function parseScopeList(text: string): GrantedScope[] {
   return names.map((name) => {
     if (isGrantedScope(name)) return name;
     throw new InvalidArgumentError(
-      `There is no scope ${name}; expected some of ${scopes.join(', ')}, or messages:read:PATTERN and messages:write:PATTERN for some topics.`,
+      `There is no scope ${name}; expected some of ${scopes.join(', ')}, or messages:read:PATTERN and messages:write:PATTERN for some topics. Scopes for your own services go into --own-scope.`,
     );
   });
+}
+
+function parseOwnScopes(text: string): string[] {
+  const names = text.split(/[\s,]+/).filter((name) => name !== '');
+  if (names.length > 0 && names.length <= maxOwnScopes && names.every(isOwnScope)) return names;
+  throw new InvalidArgumentError(
+    `Expected 1 to ${maxOwnScopes} scopes such as orders:read. Those of Grapevine go into --scope.`,
+  );
 }
 
 /** 1 to 256 characters, the limit of the identity header. */

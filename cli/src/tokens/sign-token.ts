@@ -1,5 +1,4 @@
 import { toBase64Url } from '@grapevine/shared/contracts/base64url.ts';
-import type { GrantedScope } from '@grapevine/shared/identity/scopes.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import { importJWK, SignJWT } from 'jose';
@@ -7,10 +6,12 @@ import type { TokenAlgorithm, TokenKey } from './token-keys.ts';
 
 export interface TokenClaims {
   readonly subject: string;
-  readonly scopes: readonly GrantedScope[];
+  readonly scopes: readonly string[];
   readonly ttlSeconds: number;
   readonly issuer: string;
   readonly audience: string;
+  /** Further claims, by name. */
+  readonly others?: Readonly<Record<string, string>> | undefined;
 }
 
 /**
@@ -25,7 +26,7 @@ export async function signToken(
   random: Random,
 ): Promise<string> {
   const now = Math.floor(clock.wallMs() / 1_000);
-  return new SignJWT({ scope: claims.scopes.join(' ') })
+  return new SignJWT({ ...claims.others, scope: claims.scopes.join(' ') })
     .setProtectedHeader({ alg: algorithm, kid, typ: 'JWT' })
     .setIssuer(claims.issuer)
     .setAudience(claims.audience)

@@ -17,14 +17,14 @@ const unknownKeyHash = new Uint8Array(32);
 export function parseApiKeys(text: string, path: string, issuerNames: readonly string[] = []): ApiKeySet {
   const keys = new Map<string, ApiKey>();
   const { keys: entries } = readCredentials(apiKeyFileSchema, text, what, path);
-  for (const { id, sha256, subject, scopes, rate, expires } of entries) {
+  for (const { id, sha256, subject, scopes, ownScopes, rate, expires } of entries) {
     if (keys.has(id)) throw unusableCredentials(what, path, `two keys have the id ${id}`);
     const reason = reservedSubjectReason(subject, issuerNames);
     if (reason !== undefined) throw unusableCredentials(what, path, `key ${id}: ${reason}`);
     keys.set(id, {
       id,
       hash: Buffer.from(sha256, 'hex'),
-      identity: { subject, scopes: distinctScopes(scopes) },
+      identity: { subject, scopes: distinctScopes(scopes), ...(ownScopes && { ownScopes }) },
       rate,
       expiresMs: expires === undefined ? Number.POSITIVE_INFINITY : Date.parse(expires),
     });

@@ -1,5 +1,5 @@
-import type { Identity } from '@grapevine/shared/identity/identity.ts';
 import type { Rate } from '../limits/point-store.ts';
+import type { Caller } from './caller.ts';
 import type { Revocations } from './revocations.ts';
 import type { TokenKeys } from './token-keys.ts';
 
@@ -7,7 +7,7 @@ import type { TokenKeys } from './token-keys.ts';
 export interface ApiKey {
   readonly id: string;
   readonly hash: Uint8Array;
-  readonly identity: Identity;
+  readonly identity: Caller;
   /** Replaces the rate of its principal. */
   readonly rate: Rate | undefined;
   /** First wall-clock millisecond at which the key is no longer valid. */

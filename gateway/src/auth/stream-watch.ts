@@ -1,8 +1,8 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import type { Identity } from '@grapevine/shared/identity/identity.ts';
 import { includesScope } from '@grapevine/shared/identity/scopes.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { ApiKeyVerifier } from './api-keys.ts';
+import type { Caller } from './caller.ts';
 import type { TokenVerifier, VerifiedToken } from './token-verifier.ts';
 
 /** What a caller sends to authenticate. */
@@ -12,7 +12,7 @@ export type Credential = { readonly token: string } | { readonly apiKey: string 
 export interface WatchedStream {
   readonly credential: Credential;
   /** The caller when the stream began. */
-  readonly identity: Identity;
+  readonly identity: Caller;
   /** `refusal`: the error that a new request with the credential would get, unless it has only lost a scope. */
   readonly endStream: (refusal?: GrapevineError) => void;
 }
@@ -82,7 +82,7 @@ export class StreamWatch {
     try {
       const { identity, expiresMs } = await this.#verify(stream.credential, last);
       last.dueMs = expiresMs;
-      if (!stream.identity.scopes.every((scope) => includesScope(identity.scopes, scope))) this.#end(stream);
+      if (!keepsScopes(stream.identity, identity)) this.#end(stream);
     } catch (error) {
       last.dueMs = 0;
       if (error instanceof GrapevineError && rejections.has(error.code)) this.#end(stream, error);
@@ -102,4 +102,11 @@ export class StreamWatch {
   #end(stream: WatchedStream, refusal?: GrapevineError): void {
     if (this.#open.delete(stream)) stream.endStream(refusal);
   }
+}
+
+function keepsScopes({ scopes, ownScopes = [] }: Caller, now: Caller): boolean {
+  return (
+    scopes.every((scope) => includesScope(now.scopes, scope)) &&
+    ownScopes.every((scope) => now.ownScopes?.includes(scope))
+  );
 }

@@ -1,6 +1,6 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
-import type { Identity } from '@grapevine/shared/identity/identity.ts';
+import type { Caller } from '../auth/caller.ts';
 import type { EdgeRequest } from '../request-context.ts';
 
 /** Names and values of the request headers that selected a response (RFC 9111 section 4.1). */
@@ -55,14 +55,14 @@ export function forwardedHeaderReader({ headers, context }: EdgeRequest): Header
 }
 
 /** A cached token returns the same identity object each time. */
-const principals = new WeakMap<Identity, string>();
+const principals = new WeakMap<Caller, string>();
 
 /** Returns the caller on whom a response can depend: subject and scopes. */
-export function principalOf(identity: Identity | undefined): string | undefined {
+export function principalOf(identity: Caller | undefined): string | undefined {
   if (identity === undefined) return undefined;
   let principal = principals.get(identity);
   if (principal === undefined) {
-    principal = `${identity.subject} ${identity.scopes.join(' ')}`;
+    principal = JSON.stringify([identity.subject, identity.scopes, identity.ownScopes ?? []]);
     principals.set(identity, principal);
   }
   return principal;

@@ -33,6 +33,8 @@ export class Route {
   /** Header rules for its requests and responses; undefined when there are none. */
   readonly requestRules: HeaderRules | undefined;
   readonly responseRules: HeaderRules | undefined;
+  /** The names of claims, by the headers that pass them on; undefined when there are none. */
+  readonly claimHeaders: Readonly<Record<string, string>> | undefined;
   /** Headers for every response that announce the end of this version, as alternating names and values. */
   readonly versionHeaders: readonly string[];
   /** The configured methods, and HEAD if there is GET (RFC 9110 section 9.3.2). */
@@ -53,6 +55,7 @@ export class Route {
     this.isPublic = config.scopes === 'public';
     this.requestRules = headerRules(config.requestHeaders, claimHeaderNames);
     this.responseRules = headerRules(config.answerHeaders);
+    this.claimHeaders = Object.keys(config.claimHeaders).length === 0 ? undefined : config.claimHeaders;
     this.versionHeaders = versionHeaders(config);
     this.methods = new Set(config.methods.flatMap((method) => (method === 'GET' ? ['GET', 'HEAD'] : [method])));
     this.#scopes = new Map([...this.methods].map((method) => [method, scopesOf(config, method)]));

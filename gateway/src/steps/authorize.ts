@@ -1,6 +1,7 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { hasScope, type Identity } from '@grapevine/shared/identity/identity.ts';
+import { hasScope } from '@grapevine/shared/identity/identity.ts';
 import { scopes as builtInScopes } from '@grapevine/shared/identity/scopes.ts';
+import type { Caller } from '../auth/caller.ts';
 import type { Step } from '../request-context.ts';
 
 /** Requires a scope that the route defines for this method. */
@@ -16,14 +17,14 @@ export function authorize(): Step {
     }
     if (scopes.some((one) => holds(identity, one))) return next();
     context.setResponseHeader('www-authenticate', challenge(scope));
-    const found = identity.scopes.join(' ') || 'none';
+    const found = [...identity.scopes, ...(identity.ownScopes ?? [])].join(' ') || 'none';
     throw new GrapevineError('FORBIDDEN', `This requires the scope ${scopes.join(' or ')}; found: ${found}.`);
   };
 }
 
-function holds(identity: Identity, scope: string): boolean {
+function holds(caller: Caller, scope: string): boolean {
   const builtIn = builtInScopes.find((one) => one === scope);
-  return builtIn !== undefined && hasScope(identity, builtIn);
+  return builtIn === undefined ? caller.ownScopes?.includes(scope) === true : hasScope(caller, builtIn);
 }
 
 /** RFC 6750 section 3.1. */

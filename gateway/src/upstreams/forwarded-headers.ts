@@ -13,6 +13,7 @@ import { withoutBearer } from '../auth/bearer-subprotocol.ts';
 import type { RequestContext } from '../request-context.ts';
 import type { HeaderRules } from '../routes/route.ts';
 import { withoutOwnCookies, withoutOwnSetCookies } from '../sign-in/cookies.ts';
+import { claimHeaders } from './claim-headers.ts';
 
 /**
  * Headers that belong to one connection (RFC 9110 section 7.6.1), that the engines set themselves, or that only the
@@ -93,7 +94,8 @@ export function forwardedHeaders(
   identity: string | undefined,
 ): string[] {
   const forwarded: string[] = [];
-  const rules = context.route?.requestRules;
+  const { route, identity: caller } = context;
+  const rules = route?.requestRules;
   const named = namedByConnection(headers.connection);
   for (const name in headers) {
     if (isForwarded(name) && !named.includes(name) && rules?.dropped.has(name) !== true) {
@@ -101,7 +103,9 @@ export function forwardedHeaders(
     }
   }
   if (rules !== undefined) forwarded.push(...rules.set);
-  for (const name of context.route?.config.keepHeaders ?? []) append(forwarded, name, headers[name]);
+  for (const name of route?.config.keepHeaders ?? []) append(forwarded, name, headers[name]);
+  if (route?.claimHeaders !== undefined && caller !== undefined)
+    forwarded.push(...claimHeaders(route.claimHeaders, caller));
   append(forwarded, 'sec-websocket-protocol', withoutBearer(headers['sec-websocket-protocol']));
   // Always sent, even if `Connection` named it: without a length, the upstream would read the body as another request.
   append(forwarded, 'content-length', headers['content-length']);

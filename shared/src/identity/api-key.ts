@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 import { z } from 'zod';
 import { toBase64Url } from '../contracts/base64url.ts';
 import type { Random } from '../ports/random.ts';
+import { ownScopeSchema } from './own-scopes.ts';
 import { grantedScopeSchema, maxScopesLength } from './scopes.ts';
 
 const idBytes = 8;
@@ -10,6 +11,9 @@ const secretBytes = 32;
 export const apiKeyPrefix = 'gvk_';
 /** `gvk_<id>_<secret>` */
 const pattern = /^gvk_([0-9a-f]{16})_[A-Za-z0-9_-]{43}$/;
+
+/** Most own scopes of one key: they are sent to upstreams in a header. */
+export const maxOwnScopes = 100;
 
 /** An RFC 3339 time. A space instead of the T and an offset without a colon are accepted too. */
 const expiry = z.preprocess(
@@ -38,6 +42,8 @@ const apiKeyEntrySchema = z.strictObject({
       (scopes) => scopes.join(' ').length <= maxScopesLength,
       `expected at most ${maxScopesLength} characters in total`,
     ),
+  /** Scopes for the operator's own services. */
+  ownScopes: z.array(ownScopeSchema).max(maxOwnScopes).optional(),
   /** Rate limit for this key alone. Without it, requests with the key count towards the limit of its principal. */
   rate: z
     .strictObject({ perSecond: z.int().min(1).max(10_000_000), burst: z.int().min(1).max(10_000_000) })
