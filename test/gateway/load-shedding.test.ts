@@ -129,6 +129,18 @@ test('while the event loop is blocked repeatedly, only operators and routes of h
   await until('everybody gets in again', async () => (await gateway.fetch('/web/x')).status === 200, patientMs);
 });
 
+test('while a flood on one route makes the event loop late, a quiet route is still served', async () => {
+  gateway = await startRunningGateway({ load: { maxLoopDelayMs: 40 } });
+  await Promise.all(Array.from({ length: 30 }, () => gateway.fetch('/web/x')));
+  const blocking = setInterval(() => blockFor(120), 1);
+  try {
+    await until('the flood is rejected', async () => (await gateway.fetch('/web/x')).status === 503, patientMs);
+    for (let count = 0; count < 3; count++) assert.equal((await gateway.fetch('/mobile/v1/x')).status, 200);
+  } finally {
+    clearInterval(blocking);
+  }
+});
+
 test('the connections of one address are limited', async () => {
   gateway = await startRunningGateway({ maxConnectionsPerAddress: 3 });
   const open: Socket[] = [];

@@ -1,6 +1,7 @@
 import type { RequestContext } from '../request-context.ts';
 import type { Route } from '../routes/route.ts';
 import { LoopDelay } from './loop-delay.ts';
+import { RouteShares } from './route-shares.ts';
 
 export interface LoadOptions {
   /** Open requests in this process. */
@@ -33,6 +34,7 @@ const priorityShare = 1.1;
 export class LoadLimits {
   readonly #options: LoadOptions;
   readonly #delay = new LoopDelay();
+  readonly #shares = new RouteShares();
   /** By name, because a new configuration creates new routes while requests of the old ones are still open. */
   readonly #byRoute = new Map<string, number>();
   readonly #shed: Record<ShedReason, number> = { 'in-flight': 0, streams: 0, route: 0, 'loop-delay': 0 };
@@ -83,7 +85,7 @@ export class LoadLimits {
   }
 
   #reason(context: RequestContext, asksForStream: boolean): ShedReason | undefined {
-    const { maxInFlight, maxStreams, maxLoopDelayMs } = this.#options;
+    const { maxInFlight, maxStreams } = this.#options;
     const { route } = context;
     if (this.#inFlight >= maxInFlight) {
       if (!isPriority(context) || this.#inFlight >= Math.ceil(maxInFlight * priorityShare)) return 'in-flight';
@@ -91,7 +93,16 @@ export class LoadLimits {
     if (asksForStream && this.#streams >= maxStreams && !isPriority(context)) return 'streams';
     const mostOnRoute = route?.config.maxInFlight;
     if (route !== undefined && mostOnRoute !== undefined && this.#openOn(route) >= mostOnRoute) return 'route';
-    return this.#delay.ms > maxLoopDelayMs && !isPriority(context) ? 'loop-delay' : undefined;
+    return this.#addsToDelay(context) ? 'loop-delay' : undefined;
+  }
+
+  /** Rejecting the few requests of a quiet route would not relieve the loop, so a flood on another route leaves them alone. */
+  #addsToDelay(context: RequestContext): boolean {
+    const isLate = this.#delay.ms > this.#options.maxLoopDelayMs;
+    if (isPriority(context)) return false;
+    const route = context.route?.name ?? '';
+    this.#shares.count(route);
+    return isLate && this.#shares.isBusy(route);
   }
 
   #openOn(route: Route): number {

@@ -31,13 +31,16 @@ test('10,000 clients come back after their BFF was killed and miss nothing, whil
     until('all are subscribed', async () => (await subscriptionsOf(cluster)) === subscribers, comeBackMs);
   await allAreSubscribed();
 
-  const statuses: number[] = [];
+  const failures: unknown[] = [];
+  let attempts = 0;
   const publish = async (topic: string): Promise<void> => {
-    const key = `message-${statuses.length}`;
+    const key = `message-${attempts++}`;
     const url = `${cluster.gateway}/mobile/v1/topics/${encodeURIComponent(topic)}/messages`;
-    const { status } = await request(url, { token: cluster.tokens.mobile, json: { body: bodyOf(key) } });
-    statuses.push(status);
+    // The 10,000 clients run in this process too, so it can be slow to read a response.
+    const options = { token: cluster.tokens.mobile, json: { body: bodyOf(key) }, responseTimeoutMs: comeBackMs };
+    const { status, body } = await request(url, options);
     if (status === 201) published.acknowledge(topic, key);
+    else failures.push({ status, body });
   };
   const outage = cluster.killAndAwait('bff-web').then(allAreSubscribed);
   for (let turn = 0; !(await Promise.race([outage, delay(publishEveryMs, false)])); turn++) {
@@ -45,7 +48,7 @@ test('10,000 clients come back after their BFF was killed and miss nothing, whil
   }
   for (const topic of topics) await publish(topic);
 
-  assert.deepEqual(new Set(statuses), new Set([201]));
+  assert.deepEqual(failures, []);
   const { passed, found } = await audience.check();
   assert.ok(passed, found);
   assert.deepEqual(await cluster.fatalLogLines(), []);
