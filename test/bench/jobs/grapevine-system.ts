@@ -7,7 +7,9 @@ type Library = typeof import('../../../client/src/connect.ts');
 
 /** The cluster and the client library of a checkout. */
 export async function grapevineSystem(dataDir: string, single: boolean, checkout = root): Promise<JobSystem> {
-  const { connect }: Library = await import(join(checkout, 'client/src/connect.ts'));
+  // Release 0.2.0 has one entry for all platforms.
+  const entry = checkout === root ? 'bin/package/client-for-node.ts' : 'client/src/connect.ts';
+  const { connect }: Library = await import(join(checkout, entry));
   const cluster = await startDefaultCluster('grapevine', dataDir, checkout, single);
   const grapevine = connect({ url: cluster.gateway, token: cluster.operatorToken });
   return {

@@ -1,0 +1,52 @@
+/** The part of `fetch` that the client library uses, on Node's HTTP client. Node's own `fetch` takes twice the processor time for a request. */
+import type { IncomingMessage } from 'node:http';
+
+interface Request {
+  readonly method: string;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body: string | undefined;
+  readonly signal: AbortSignal;
+}
+
+/** Whether `nodeFetch` is the better choice. Bun and Deno load the same file and have a fast `fetch`; Node before 22.3 cannot load its modules on demand. */
+export const prefersNodeFetch =
+  globalThis.navigator?.userAgent?.startsWith('Node.js') === true && 'getBuiltinModule' in process;
+
+/** Sends a request with the global agent, which keeps connections open and has the settings for proxies and certificates. Follows no redirects. */
+export function nodeFetch(url: string, { method, headers, body, signal }: Request) {
+  const { request } = process.getBuiltinModule(url.startsWith('https:') ? 'node:https' : 'node:http') as Http;
+  return new Promise<ReturnType<typeof responseOf>>((resolve, reject) => {
+    signal.throwIfAborted();
+    // Without it, Node would send the body of a DELETE without any framing.
+    const length = body === undefined ? {} : { 'content-length': Buffer.byteLength(body) };
+    const options = { method, headers: { 'accept-encoding': 'gzip', ...headers, ...length } };
+    const outgoing = request(url, options, (incoming) => resolve(responseOf(incoming)));
+    outgoing.on('error', reject).end(body);
+    signal.addEventListener('abort', () => outgoing.destroy(signal.reason));
+  });
+}
+
+type Http = Pick<typeof import('node:http'), 'request'>;
+
+function responseOf(incoming: IncomingMessage) {
+  const { statusCode: status = 0, headers } = incoming;
+  return {
+    status,
+    ok: status >= 200 && status < 300,
+    headers: { get: (name: string) => headers[name]?.toString() ?? null },
+    text: () => textOf(incoming),
+  };
+}
+
+function textOf(incoming: IncomingMessage): Promise<string> {
+  return new Promise((resolve, reject) => {
+    if (incoming.errored !== null) throw incoming.errored;
+    const isCompressed = incoming.headers['content-encoding'] === 'gzip';
+    const body = isCompressed ? incoming.pipe(process.getBuiltinModule('node:zlib').createGunzip()) : incoming;
+    const chunks: Buffer[] = [];
+    incoming.on('error', reject);
+    body.on('error', reject);
+    body.on('data', (chunk: Buffer) => chunks.push(chunk));
+    body.on('end', () => resolve(Buffer.concat(chunks).toString()));
+  });
+}
