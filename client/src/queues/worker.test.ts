@@ -184,3 +184,32 @@ test('a worker stops leasing when its settlements are a whole call behind', asyn
   await pass(9_000);
   assert.equal(calls.Lease, 101);
 });
+
+/** Returns how many `Settle` calls a worker has sent 0 and 10 ms after the first ended. It gets one job at a time, and `jobs` of them meanwhile. */
+async function settlesAfter(t, jobs, key) {
+  const first = Promise.withResolvers();
+  const respond = (method, call) => {
+    if (method === 'Settle') return call === 1 ? first.promise : {};
+    return call > 1 + jobs ? stalls : { jobs: [{ ...jobOf(String(call)), message: { ...message, key } }] };
+  };
+  const { calls, pass } = workerWith(t, respond, () => undefined);
+  while (calls.Lease <= 1 + jobs) await pass(0);
+  first.resolve({});
+  await pass(0);
+  const atOnce = calls.Settle;
+  t.mock.timers.tick(10);
+  await pass(0);
+  return [atOnce, calls.Settle];
+}
+
+test('settlements wait briefly for more if the worker gets jobs without them', async (t) => {
+  assert.deepEqual(await settlesAfter(t, 2, ''), [1, 2]);
+});
+
+test('settlements do not wait if the worker has no more jobs than its concurrency', async (t) => {
+  assert.deepEqual(await settlesAfter(t, 1, ''), [2, 2]);
+});
+
+test('settlements of jobs with keys do not wait, because the next jobs may wait for them', async (t) => {
+  assert.deepEqual(await settlesAfter(t, 2, 'customer'), [2, 2]);
+});

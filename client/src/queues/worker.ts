@@ -1,9 +1,9 @@
-import { GrapevineError } from '../client-error.ts';
 import { type MessageData, messageFrom } from '../message.ts';
 import type { Api } from '../transport/api.ts';
 import { HeldLeases } from './held-leases.ts';
 import { type Job, JobRejected, RetryLater } from './job.ts';
 import { callQueues, jobsPerCall } from './queue-call.ts';
+import { type Settlement, Settlements } from './settlements.ts';
 import { LateSuccesses } from './worker-late-successes.ts';
 
 interface JobData {
@@ -14,13 +14,6 @@ interface JobData {
   readonly leaseMs: number;
   /** Empty or absent if there is none. */
   readonly idempotencyKey?: string;
-}
-
-interface Settlement {
-  readonly receipt: string;
-  readonly outcome: 'OUTCOME_DONE' | 'OUTCOME_RETRY' | 'OUTCOME_REJECT' | 'OUTCOME_RELEASE';
-  readonly reason?: string;
-  readonly delayMs?: number;
 }
 
 /** The functions of the application. */
@@ -34,8 +27,6 @@ export const maxConcurrency = jobsPerCall;
 const waitMs = 20_000;
 /** If there are jobs, the server responds within this time, in milliseconds. */
 const jobsWithinMs = 1_000;
-/** Retries of a settlement end after this time, in milliseconds: another worker then has the job. */
-const settleForMs = 60_000;
 const maxReasonLength = 200;
 
 /** Leases the jobs of a group, runs them, extends their leases meanwhile and settles them. */
@@ -46,12 +37,10 @@ export class Worker {
   readonly #stop: AbortController;
   readonly #lateSuccesses = new LateSuccesses();
   readonly #leases: HeldLeases;
+  readonly #settlements: Settlements;
+  #concurrency = 0;
   /** Jobs whose function has not returned yet. The others only wait for their settlement. */
   #active = 0;
-  readonly #unsent: Settlement[] = [];
-  #sending: Promise<void> | undefined;
-  /** Whether settlements wait because of the rate limit. The worker leases nothing then, which would use up the calls that they need. */
-  #isRateLimited = false;
   #failure: unknown;
   #changed: () => void = () => undefined;
 
@@ -61,14 +50,25 @@ export class Worker {
     this.#handlers = handlers;
     this.#stop = stop;
     this.#leases = new HeldLeases(api, group);
+    this.#settlements = new Settlements(api, group, {
+      others: () => this.#others(),
+      isAhead: () => this.#leases.size > this.#concurrency,
+      onSent: (settlements) => {
+        for (const { receipt } of settlements) this.#leases.delete(receipt);
+        this.#changed();
+      },
+      onError: (error) => this.#fail(error),
+    });
   }
 
   async run(concurrency: number): Promise<void> {
     const { signal } = this.#stop;
+    this.#concurrency = concurrency;
     while (!signal.aborted) {
       // The next jobs are leased while one call settles the last ones. A worker whose settlements fall further behind waits for them.
       const count = Math.min(concurrency - this.#active, concurrency + jobsPerCall - this.#leases.size);
-      if (count > 0 && !this.#isRateLimited) await this.#fetch(count);
+      // Under the rate limit, a lease would use up the calls that settlements need.
+      if (count > 0 && !this.#settlements.isRateLimited) await this.#fetch(count);
       else {
         await this.#change(signal);
         await this.#others();
@@ -139,8 +139,7 @@ export class Worker {
     this.#active--;
     this.#leases.finish(receipt);
     if (lost.signal.aborted && settlement.outcome === 'OUTCOME_DONE') this.#lateSuccesses.add(job);
-    this.#unsent.push(settlement);
-    this.#sending ??= this.#send();
+    this.#settlements.add(settlement, job.key !== undefined);
     this.#changed();
   }
 
@@ -156,32 +155,6 @@ export class Worker {
     } catch (thrown) {
       this.#fail(thrown);
     }
-  }
-
-  /** Settlements that are made while others are sent share the next call. */
-  async #send(): Promise<void> {
-    const onRetry = ({ code }: GrapevineError): void => {
-      this.#isRateLimited = code === 'RATE_LIMITED';
-    };
-    await this.#others();
-    while (this.#unsent.length > 0) {
-      const settlements = this.#unsent.splice(0, jobsPerCall);
-      try {
-        await callQueues(
-          this.#api,
-          'Settle',
-          { group: this.#group, settlements },
-          { retryForMs: settleForMs, onRetry },
-        );
-      } catch (error) {
-        // After a long failure, the jobs go to other workers. This one continues when the connection is back.
-        if (!(error instanceof GrapevineError && error.retryable)) this.#fail(error);
-      }
-      this.#isRateLimited = false;
-      for (const { receipt } of settlements) this.#leases.delete(receipt);
-      this.#changed();
-    }
-    this.#sending = undefined;
   }
 
   /** Jobs often end together, for example with one response of a database. This lets them share calls. */

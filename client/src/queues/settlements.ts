@@ -1,0 +1,81 @@
+import { GrapevineError } from '../client-error.ts';
+import type { Api } from '../transport/api.ts';
+import { callQueues, jobsPerCall } from './queue-call.ts';
+
+export interface Settlement {
+  readonly receipt: string;
+  readonly outcome: 'OUTCOME_DONE' | 'OUTCOME_RETRY' | 'OUTCOME_REJECT' | 'OUTCOME_RELEASE';
+  readonly reason?: string;
+  readonly delayMs?: number;
+}
+
+/** What settlements need from their worker. */
+export interface Settler {
+  /** Resolves when the jobs that end together with the last one have ended. */
+  readonly others: () => Promise<void>;
+  /** Whether the worker holds more jobs than it runs at once, so that it gets jobs although it has not settled earlier ones. */
+  readonly isAhead: () => boolean;
+  /** A call has ended, in whatever way. */
+  readonly onSent: (settlements: readonly Settlement[]) => void;
+  readonly onError: (error: unknown) => void;
+}
+
+/** Retries of a settlement end after this time, in milliseconds: another worker then has the job. */
+const settleForMs = 60_000;
+/** How long the settlements of a worker that is ahead wait for more, in milliseconds. Each call costs a signature, and a flush on every node. */
+const gatherMs = 10;
+
+/** Sends the settlements of a worker, one call at a time. Those that are made meanwhile share the next call. */
+export class Settlements {
+  readonly #api: Api;
+  readonly #group: string;
+  readonly #worker: Settler;
+  readonly #unsent: { readonly settlement: Settlement; readonly hasKey: boolean }[] = [];
+  #sending: Promise<void> | undefined;
+  #isRateLimited = false;
+
+  constructor(api: Api, group: string, worker: Settler) {
+    this.#api = api;
+    this.#group = group;
+    this.#worker = worker;
+  }
+
+  /** Whether a call waits because of the rate limit. */
+  get isRateLimited(): boolean {
+    return this.#isRateLimited;
+  }
+
+  /** `hasKey`: whether the job has a key. In an ordered group, the next job of that key waits for this settlement. */
+  add(settlement: Settlement, hasKey: boolean): void {
+    this.#unsent.push({ settlement, hasKey });
+    this.#sending ??= this.#sendAll();
+  }
+
+  async #sendAll(): Promise<void> {
+    await this.#worker.others();
+    while (this.#unsent.length > 0) {
+      if (this.#isWorthGathering) await new Promise((resolve) => setTimeout(resolve, gatherMs));
+      await this.#send(this.#unsent.splice(0, jobsPerCall).map(({ settlement }) => settlement));
+    }
+    this.#sending = undefined;
+  }
+
+  get #isWorthGathering(): boolean {
+    const unsent = this.#unsent;
+    return this.#worker.isAhead() && unsent.length < jobsPerCall / 2 && !unsent.some(({ hasKey }) => hasKey);
+  }
+
+  async #send(settlements: readonly Settlement[]): Promise<void> {
+    const onRetry = ({ code }: GrapevineError): void => {
+      this.#isRateLimited = code === 'RATE_LIMITED';
+    };
+    try {
+      await callQueues(this.#api, 'Settle', { group: this.#group, settlements }, { retryForMs: settleForMs, onRetry });
+    } catch (error) {
+      // After a long failure, the jobs go to other workers. This one continues when the connection is back.
+      if (!(error instanceof GrapevineError && error.retryable)) this.#worker.onError(error);
+    }
+    this.#isRateLimited = false;
+    this.#worker.onSent(settlements);
+  }
+}
