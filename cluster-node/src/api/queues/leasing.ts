@@ -3,6 +3,9 @@ import type { Identity } from '@grapevine/shared/identity/identity.ts';
 import type { LeaseWait, QueueService } from '../../queues/driver/queue-service.ts';
 import { requireGroupAccess } from './queue-access.ts';
 
+/** How the sender of a request for jobs can give it up: by naming its call, or by disconnecting. */
+export type Sender = Pick<LeaseWait, 'call' | 'signal'>;
+
 /** Leases jobs for a worker. The group may get other topics while the request waits for its owner, so the jobs themselves are checked. */
 export async function leaseFor(
   queues: QueueService,

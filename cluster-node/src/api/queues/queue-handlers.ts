@@ -3,10 +3,10 @@ import type { queueOperations } from '@grapevine/shared/contracts/operations.ts'
 import { leaseCallHeader, leaseCallSchema } from '@grapevine/shared/contracts/queue-api.ts';
 import { closeSignal } from '@grapevine/shared/http/close-signal.ts';
 import { parseInput } from '@grapevine/shared/http/parse.ts';
-import type { LeaseWait, QueueService } from '../../queues/driver/queue-service.ts';
+import type { QueueService } from '../../queues/driver/queue-service.ts';
 import type { Exchange, Handlers } from '../dispatcher.ts';
 import type { RequestBatchOptions } from '../request-batch.ts';
-import { leaseFor, workFor } from './leasing.ts';
+import { leaseFor, type Sender, workFor } from './leasing.ts';
 import { hasGroupAccess, requireGroupAccess } from './queue-access.ts';
 import { workForEach } from './work-batch.ts';
 
@@ -24,12 +24,12 @@ export function queueHandlers(
       return handle(request, exchange);
     };
   return {
-    workBatch: ({ works }, { request }) => workForEach(queues, batches, works, closeSignal(request.socket)),
+    workBatch: ({ works }, exchange) => workForEach(queues, batches, works, senderOf(exchange)),
     work: inGroup(({ group, settlements, count, waitMs }, exchange) =>
-      workFor(queues, exchange.identity, group, { settlements }, waitOf(count, waitMs, exchange)),
+      workFor(queues, exchange.identity, group, { settlements }, { count, waitMs, ...senderOf(exchange) }),
     ),
     lease: inGroup(({ group, count, waitMs }, exchange) =>
-      leaseFor(queues, exchange.identity, group, waitOf(count, waitMs, exchange)),
+      leaseFor(queues, exchange.identity, group, { count, waitMs, ...senderOf(exchange) }),
     ),
     settle: inGroup(({ group, settlements }) => queues.settle(group, { settlements })),
     extend: inGroup(({ group, receipts }) => queues.extend(group, receipts)),
@@ -62,8 +62,8 @@ export function queueHandlers(
   };
 }
 
-function waitOf(count: number, waitMs: number, { request: { headers, socket } }: Exchange): LeaseWait {
+function senderOf({ request: { headers, socket } }: Exchange): Sender {
   const header = headers[leaseCallHeader];
   const call = header === undefined ? undefined : parseInput(leaseCallSchema, header, leaseCallHeader);
-  return { count, waitMs, call, signal: closeSignal(socket) };
+  return { call, signal: closeSignal(socket) };
 }

@@ -2,11 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import { publishBatchResponseSchema } from '@grapevine/shared/contracts/publish-batch.ts';
-import { leaseResponseSchema, workResponseSchema } from '@grapevine/shared/contracts/queue-api.ts';
+import { leaseCallHeader, leaseResponseSchema, workResponseSchema } from '@grapevine/shared/contracts/queue-api.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { problemSchema } from '@grapevine/shared/errors/problem.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { FakeNode } from '@grapevine/test/fixtures/fake-node.ts';
+import { MemoryQueues } from '@grapevine/test/fixtures/memory-queues.ts';
 import { clusterKeys, vouched } from '@grapevine/test/fixtures/node-http.ts';
 import { workForEach } from './work-batch.ts';
 
@@ -64,6 +65,24 @@ test('workers that share a request get the results and the next job of their own
   }
 });
 
+test('a call that can be abandoned never covers the jobs of other workers', async (t) => {
+  const node = new FakeNode('node-1', clusterKeys, [], new Map());
+  await node.start();
+  t.after(() => node.stop());
+  const lease = t.mock.method(MemoryQueues.prototype, 'lease');
+  const call = '0123456789abcdef';
+  const headers = { 'content-type': 'application/json', ...vouched(), [leaseCallHeader]: call };
+  const settlements = [{ outcome: 'done', receipt: `${'a'.repeat(32)}.1.1.1.1` }];
+  const work = { identity: vouched()[identityHeader], group: 'jobs', request: { settlements } };
+  for (const works of [[work], [work, work]]) {
+    await (await fetch(`${node.url}/v1/works`, { method: 'POST', headers, body: JSON.stringify({ works }) })).text();
+  }
+  assert.deepEqual(
+    lease.mock.calls.map(({ arguments: [, wait] }) => wait.call),
+    [call, undefined],
+  );
+});
+
 test('neighbouring requests of one caller for one group are served as one, with at most 100 settlements', async () => {
   const calls = [];
   const queues = {
@@ -89,12 +108,9 @@ test('neighbouring requests of one caller for one group are served as one, with 
   };
   const many = (length) => workOf('mails', ...Array(length).fill(9));
   const works = [workOf('jobs', 1, 2), workOf('jobs', 3), workOf('jobs', 4), workOf('gone', 5), workOf('gone', 6)];
-  const { responses } = await workForEach(
-    queues,
-    options,
-    [...works, many(60), many(40), many(1)],
-    new AbortController().signal,
-  );
+  const { responses } = await workForEach(queues, options, [...works, many(60), many(40), many(1)], {
+    signal: new AbortController().signal,
+  });
   assert.deepEqual(calls, ['jobs: 4', 'gone: 2', 'mails: 100', 'mails: 1']);
   assert.deepEqual(
     responses.slice(0, 5).map(({ body }) => body.code ?? [body.results, body.jobs.map(({ message }) => message.seq)]),

@@ -6,7 +6,7 @@ import { type Identity, requireScope } from '@grapevine/shared/identity/identity
 import { z } from 'zod';
 import type { QueueService } from '../../queues/driver/queue-service.ts';
 import { type BatchRoute, type Outcome, type RequestBatchOptions, type Run, respondToEach } from '../request-batch.ts';
-import { workFor } from './leasing.ts';
+import { type Sender, workFor } from './leasing.ts';
 import { requireGroupAccess } from './queue-access.ts';
 
 const { path, scope, body } = operations.work;
@@ -18,13 +18,15 @@ interface SingleWork extends SettleRequest {
   readonly group: string;
 }
 
-/** Does the work of several workers. BFFs combine their requests like publishes. */
+/** Does the work of one or more workers. BFFs combine their requests like publishes. */
 export async function workForEach(
   queues: QueueService,
   options: RequestBatchOptions,
   works: RequestOf<'workBatch'>['works'],
-  signal: AbortSignal,
+  { call, signal }: Sender,
 ): Promise<ResponseOf<'workBatch'>> {
+  // The call is that of the first worker. If it is abandoned, the others must keep their jobs.
+  const sender = { call: works.length === 1 ? call : undefined, signal };
   const route: BatchRoute<(typeof works)[number], SingleWork> = {
     path,
     decode(identity, { group, request }) {
@@ -34,7 +36,7 @@ export async function workForEach(
     },
     canJoin: (run, next) =>
       run[0].group === next.group && settlementsIn(run) + next.settlements.length <= limits.leasedJobs,
-    serve: (identity, run) => workForAll(queues, identity, run, signal),
+    serve: (identity, run) => workForAll(queues, identity, run, sender),
   };
   return { responses: await respondToEach(options, route, works) };
 }
@@ -44,12 +46,12 @@ async function workForAll(
   queues: QueueService,
   identity: Identity,
   run: Run<SingleWork>,
-  signal: AbortSignal,
+  sender: Sender,
 ): Promise<Outcome[]> {
   const [{ group }] = run;
   requireGroupAccess(identity, group, await queues.topicsOf(group));
   const settlements = run.flatMap((work) => work.settlements);
-  const wait = { count: run.length, waitMs: 0, signal };
+  const wait = { count: run.length, waitMs: 0, ...sender };
   const { results, jobs } = await workFor(queues, identity, group, { settlements }, wait);
   let end = 0;
   return run.map(({ settlements: { length } }, i) => {
