@@ -7,6 +7,7 @@ import { outboxEndpoints } from './routes/outbox.ts';
 import { presenceEndpoints } from './routes/presence.ts';
 import { publishEndpoints } from './routes/publish.ts';
 import { queueEndpoints } from './routes/queues.ts';
+import { revocationEndpoints } from './routes/revocations.ts';
 import { schemaEndpoints } from './routes/schemas.ts';
 import { signalEndpoints } from './routes/signals.ts';
 import { syncEndpoints } from './routes/sync.ts';
@@ -27,5 +28,6 @@ export const endpoints: readonly Endpoint[] = [
   ...schemaEndpoints,
   ...queueEndpoints,
   ...deadLetterEndpoints,
+  ...revocationEndpoints,
   ...consistencyEndpoints,
 ];

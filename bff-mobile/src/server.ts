@@ -1,6 +1,7 @@
 import type { Server, ServerResponse } from 'node:http';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { type BffRequest, createBffServer, type Middleware, unknownPath } from '@grapevine/shared/http/bff-server.ts';
+import { type GatewayEndpointPorts, gatewayEndpoints } from '@grapevine/shared/http/gateway-endpoints.ts';
 import { bffProbes } from '@grapevine/shared/http/health.ts';
 import type { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
 import { observeRequests, type RequestObservers } from '@grapevine/shared/http/observe-requests.ts';
@@ -15,7 +16,7 @@ import { sendReply } from './reply.ts';
 import { type ServePorts, serveEndpoint } from './serve-endpoint.ts';
 import { UnchangedPages } from './unchanged-pages.ts';
 
-export interface ServerPorts extends Omit<ServePorts, 'pages'>, RequestObservers {
+export interface ServerPorts extends Omit<ServePorts, 'pages'>, GatewayEndpointPorts, RequestObservers {
   /** Certificates, if gateways have to use TLS. */
   readonly tls?: MutualTls | undefined;
   /** Receives spans; undefined if tracing is off. */
@@ -25,6 +26,8 @@ export interface ServerPorts extends Omit<ServePorts, 'pages'>, RequestObservers
 /** Creates the server for the mobile API without starting it. The gateway sends complete paths, which begin with `/mobile/v1`. */
 export function createMobileServer(ports: ServerPorts): Server {
   const router = Router();
+  // Before the metrics of requests, which long polls would distort.
+  for (const [path, serve] of gatewayEndpoints(ports)) router.post(path, serve);
   const help = 'Time from the request line to the end of the response, by route.';
   router.use(observeRequests(ports, { help, byRoute: true }));
   router.use('/mobile/v1', apiRouter(ports));

@@ -18,10 +18,12 @@ export async function startMobileService(config: Config, logger: Logger): Promis
   await using opened = new AsyncDisposableStack();
   const bff = opened.use(await openBff(serviceName, 'bffMobile', config, logger));
   const changes = bff.cluster.followChanges();
-  const server = createMobileServer({ ...bff, changes, logger, maxRequestBytes });
+  const closing = new AbortController();
+  const server = createMobileServer({ ...bff, changes, logger, maxRequestBytes, closing: closing.signal });
   const portFlag = 'bffMobile.port or GRAPEVINE_BFF_MOBILE__PORT';
   const http = await listen(server, { name: serviceName, host, port, portFlag, drainMs, idleGraceMs });
   opened.defer(() => http.stop());
+  opened.defer(() => closing.abort());
   opened.defer(() => changes.stop());
   // Long polls respond first, so that the server need not wait for them.
   opened.defer(() => bff.cluster.feeds.stop());

@@ -1,6 +1,7 @@
 import type { RequestListener, Server } from 'node:http';
 import type { ClusterClient } from '@grapevine/shared/cluster-client/cluster-client.ts';
 import { maxForwardedHeaderBytes } from '@grapevine/shared/contracts/headers.ts';
+import { gatewayEndpoints } from '@grapevine/shared/http/gateway-endpoints.ts';
 import { bffProbes } from '@grapevine/shared/http/health.ts';
 import type { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
 import { offeredProtocols } from '@grapevine/shared/http/offer-http2.ts';
@@ -19,6 +20,7 @@ import { Cluster } from './generated/grapevine/v1/cluster_pb.ts';
 import { Messages } from './generated/grapevine/v1/messages_pb.ts';
 import { Presence as PresenceService } from './generated/grapevine/v1/presence_pb.ts';
 import { Queues } from './generated/grapevine/v1/queues_pb.ts';
+import { Revocations } from './generated/grapevine/v1/revocations_pb.ts';
 import { Health } from './generated/grpc/health/v1/health_pb.ts';
 import { ServerReflection } from './generated/grpc/reflection/v1/reflection_pb.ts';
 import { healthService } from './health.ts';
@@ -27,6 +29,7 @@ import type { StreamPorts } from './messages/stream-ports.ts';
 import { presenceService } from './presence/service.ts';
 import { queuesService } from './queues/service.ts';
 import { reflectionService } from './reflection.ts';
+import { revocationsService } from './revocations/service.ts';
 import { observeCalls } from './rpc/observe-calls.ts';
 import { rpcHandler } from './rpc/rpc-handler.ts';
 import { serveHttp2 } from './rpc/serve-http2.ts';
@@ -67,19 +70,18 @@ export interface RpcServer {
 export function createRpcServer(ports: ServerPorts): RpcServer {
   const { cluster, verifier, clock, logger, registry, limits } = ports;
   const publicServices = new Set([Health.typeName, ServerReflection.typeName]);
-  const services = new Set([Messages.typeName, Queues.typeName, PresenceService.typeName, Cluster.typeName]);
+  const ownServices = [Messages, Queues, PresenceService, Revocations, Cluster];
+  const services = new Set(ownServices.map(({ typeName }) => typeName));
   const serveCall = rpcHandler({
     routes: (router) => {
       router
         .service(Messages, messagesService({ ...ports, ...limits }))
         .service(Queues, queuesService({ ...ports, ...limits }))
         .service(PresenceService, presenceService({ ...ports, ...limits }))
+        .service(Revocations, revocationsService(cluster))
         .service(Cluster, clusterService(cluster))
         .service(Health, healthService({ ...ports, services }))
-        .service(
-          ServerReflection,
-          reflectionService([Messages, Queues, PresenceService, Cluster, Health, ServerReflection]),
-        );
+        .service(ServerReflection, reflectionService([...ownServices, Health, ServerReflection]));
     },
     publicServices,
     // Many tools still ask for the earlier version. It differs only in its name.
@@ -93,11 +95,11 @@ export function createRpcServer(ports: ServerPorts): RpcServer {
     observe: observeCalls(logger, clock, registry),
   });
   const trace = traceRequests(ports.tracing);
-  const probes = bffProbes(ports);
+  const internal = new Map([...bffProbes(ports), ...gatewayEndpoints(ports)]);
   const app: RequestListener = (request, response) => {
-    const probe = probes.get(request.url ?? '');
-    if (probe === undefined) trace(request, response, () => serveCall(request, response));
-    else probe(request, response).catch((error: unknown) => sendProblem(request, response, error));
+    const serve = internal.get(request.url ?? '');
+    if (serve === undefined) trace(request, response, () => serveCall(request, response));
+    else serve(request, response).catch((error: unknown) => sendProblem(request, response, error));
   };
   // A stream of messages may take any time to arrive.
   const httpLimits = {

@@ -1,5 +1,6 @@
 import { fileURLToPath } from 'node:url';
 import { createBffServer } from '@grapevine/shared/http/bff-server.ts';
+import { gatewayEndpoints } from '@grapevine/shared/http/gateway-endpoints.ts';
 import { bffProbes } from '@grapevine/shared/http/health.ts';
 import { type ListeningServer, listen } from '@grapevine/shared/http/listen.ts';
 import type { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
@@ -49,7 +50,8 @@ export async function startWebServer(options: WebServerOptions, name: string): P
   const persisted = new PersistedOperations({ file: config.persistedOperationsFile, only: config.persistedOnly });
   const streams: OpenStreams = new Set();
   const yoga = createGraphQLServer({ ...options, persisted, streams, metrics, reportFor });
-  const server = createBffServer(webRouter(options, yoga), logger, options.tls);
+  const closing = new AbortController();
+  const server = createBffServer(webRouter(options, yoga, closing.signal), logger, options.tls);
   const sockets = new WebSockets({ ...config, yoga, persisted, reportFor, verifier, clock });
   metrics.showSockets(() => sockets.count());
   sockets.take(server);
@@ -66,6 +68,7 @@ export async function startWebServer(options: WebServerOptions, name: string): P
     },
   });
   const stop = (): Promise<void> => {
+    closing.abort();
     sockets.close();
     return listening.stop();
   };
@@ -73,9 +76,10 @@ export async function startWebServer(options: WebServerOptions, name: string): P
 }
 
 /** The handlers of a request, in order. The gateway sends complete paths. */
-function webRouter(options: WebServerOptions, yoga: Yoga): Router {
+function webRouter(options: WebServerOptions, yoga: Yoga, closing: AbortSignal): Router {
   const router = Router({ caseSensitive: true });
   for (const [path, serve] of bffProbes(options)) router.get(path, serve);
+  for (const [path, serve] of gatewayEndpoints({ ...options, closing })) router.post(path, serve);
   const help = 'Time from the request line to the end of the response; for subscriptions, their whole duration.';
   router.use(traceRequests(options.tracing), observeRequests(options, { help, byRoute: false }));
   const graphql = router.route(graphqlPath);

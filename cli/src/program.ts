@@ -15,6 +15,7 @@ import { addMessages } from './commands/messages.ts';
 import { addPublish } from './commands/publish.ts';
 import { addQueue } from './commands/queue/queue.ts';
 import { addRepair } from './commands/repair.ts';
+import { addRevoke } from './commands/revoke.ts';
 import { addSchema } from './commands/schema.ts';
 import { addServices } from './commands/services.ts';
 import { addStatus } from './commands/status.ts';
@@ -91,6 +92,7 @@ Examples:
   addQueue(program, context);
   addSchema(program, context);
   addToken(program, context);
+  addRevoke(program, context);
   addApiKey(program, context);
   program.commandsGroup('Check:');
   addStatus(program, context, setExitCode);

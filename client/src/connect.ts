@@ -34,6 +34,14 @@ import {
   Subscriptions,
 } from './reading/subscriptions.ts';
 import { applyTo, TopicState } from './reading/topic-state.ts';
+import {
+  listRevocations,
+  type Revocation,
+  type RevocationList,
+  type RevocationTarget,
+  type Revoked,
+  revoke,
+} from './revocations.ts';
 import { Api, type ApiOptions, type CallOptions } from './transport/api.ts';
 import { retryForMs, unlessAborted } from './transport/retry.ts';
 import { type SocketSource, Streams } from './transport/streams.ts';
@@ -68,6 +76,10 @@ export type {
   PublishOptions,
   Queue,
   RefusedMessage,
+  Revocation,
+  RevocationList,
+  RevocationTarget,
+  Revoked,
   Signal,
   SubscribeOptions,
   Subscription,
@@ -274,6 +286,19 @@ export class Grapevine {
    */
   queue(group: string): Queue {
     return new Queue(this.#api, group, this.#closing.signal);
+  }
+
+  /**
+   * Makes all gateways reject credentials and end their streams, such as `revoke({ subject: 'mallory' })`. This cannot be undone. Needs the scope
+   * `cluster:revoke`. Retries safely.
+   */
+  revoke(target: RevocationTarget, { signal }: Pick<PageOptions, 'signal'> = {}): Promise<Revoked> {
+    return revoke(this.#api, target, this.#call(signal));
+  }
+
+  /** The newest revocations that apply; with `id`, those of that principal or token id. */
+  revocations({ id, signal }: { readonly id?: string; readonly signal?: AbortSignal } = {}): Promise<RevocationList> {
+    return listRevocations(this.#api, id, this.#call(signal));
   }
 
   /**

@@ -26,6 +26,8 @@ const selectedMessageAdded = (
   event: messageAdded(topics: $topics, filter: $filter, since: $since, newestPerKey: $newestPerKey) {
     message { ${fields} } consistencyToken } }`;
 
+const revocationFields = 'kind id issuedUntil expiresAt author createdAt';
+
 export const documents = {
   /** Shows whether the server can be reached and accepts the token. */
   ping: '{ __typename }',
@@ -41,6 +43,10 @@ export const documents = {
 
   placedMessage: `query ($id: ID!) { message(id: $id) { ${placedFields} } }`,
 
+  revoke: `mutation ($subject: String, $token: String, $tokenId: String, $issuedUntil: DateTime, $expiresAt: DateTime) {
+  revoke(subject: $subject, token: $token, tokenId: $tokenId, issuedUntil: $issuedUntil, expiresAt: $expiresAt) {
+    revocation { ${revocationFields} } heldBy } }`,
+  revocations: `query ($id: String) { revocations(id: $id) { items { ${revocationFields} } total } }`,
   erase: 'mutation ($id: ID!, $acks: Int) { eraseMessage(id: $id, acks: $acks) { heldBy consistencyToken } }',
 
   /** The position at which a subscription to new messages starts. */

@@ -37,11 +37,13 @@ import { clockSetBack } from './replication/own-origin.ts';
 import { type CatchUpEffect, CatchUpStream, type SegmentSource } from './replication/peers/catch-up-stream.ts';
 import type { SealedTransport } from './replication/transport/sealed-transport.ts';
 import type { Address } from './replication/wire/messages.ts';
+import { Revocations } from './revocations/revocations.ts';
 import type { Bodies } from './storage/archive/bodies.ts';
 import type { DataDamage } from './storage/store/damage.ts';
 import type { CheckedSegment, LogStore } from './storage/store/log-store.ts';
 import type { StoreHealth } from './storage/store-health.ts';
 import { endRecord } from './storage/views/ended-repetitions.ts';
+import type { LoggedRevocations } from './storage/views/logged-revocations.ts';
 import { erasureRecord, withCopies } from './storage/views/requested-erasures.ts';
 import type { TopicSchemas } from './storage/views/topic-schemas.ts';
 import type { Views } from './storage/views/views.ts';
@@ -74,6 +76,7 @@ export interface ClusterNodeParts {
   readonly views: Views;
   readonly bodies: Bodies;
   readonly schemas: TopicSchemas;
+  readonly revocations: LoggedRevocations;
   /** Called once, before the node's first step. */
   readonly integrity: (node: ClusterNode) => Integrity;
   /** The health of the store's disk. Absent if the store has none. */
@@ -104,6 +107,7 @@ export class ClusterNode implements NodeFacade, Stoppable {
   readonly views: Views;
   readonly bodies: Bodies;
   readonly schemas: MessageSchemas;
+  readonly revocations: Revocations;
   readonly replica: Replica;
   readonly integrity: Integrity;
   readonly events = new EventEmitter<NodeEvents>();
@@ -130,6 +134,11 @@ export class ClusterNode implements NodeFacade, Stoppable {
     this.bodies = parts.bodies;
     this.replica = new Replica(options, { ...ports, verifier, log: store });
     this.schemas = new MessageSchemas(parts.schemas, (record, concern) => this.#writeRecord(record, concern));
+    this.revocations = new Revocations(parts.revocations, {
+      write: (record, concern) => this.#writeRecord(record, concern),
+      members: () => this.members(),
+      clock: parts.clock,
+    });
     this.#publisher = new Publisher({
       origin: this.origin,
       views,

@@ -12,6 +12,7 @@ import type { RepairReport, RepairRequest } from '@grapevine/shared/contracts/re
 import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import type { MessageSchemas } from './message-schemas/message-schemas.ts';
 import type { PublishOutcome, WriteConcern } from './publisher.ts';
+import type { Revocations } from './revocations/revocations.ts';
 import type { Bodies } from './storage/archive/bodies.ts';
 import type { DataDamage } from './storage/store/damage.ts';
 import type { LogStore } from './storage/store/log-store.ts';
@@ -26,6 +27,7 @@ export interface NodeFacade {
   /** The bodies of messages that the views return. */
   readonly bodies: Bodies;
   readonly schemas: MessageSchemas;
+  readonly revocations: Revocations;
   /**
    * Publishes the messages in order, all or none. Throws `OVERLOADED` if the queue is full, `PAYLOAD_TOO_LARGE` for a
    * body over the limit, `SCHEMA_MISMATCH`, and `UNAVAILABLE` if the node does not accept writes.

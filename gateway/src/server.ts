@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto';
 import { allRoutes } from '@grapevine/shared/config/all-routes.ts';
+import { revocationUpstreams } from '@grapevine/shared/config/revocations-schema.ts';
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import { watchCertificateExpiry } from '@grapevine/shared/http/certificate-expiry.ts';
 import { listen } from '@grapevine/shared/http/listen.ts';
@@ -20,7 +21,10 @@ import {
   GatewayMetrics,
 } from './admin/gateway-metrics.ts';
 import { readinessOf } from './admin/readiness.ts';
+import { exposeRevocations } from './admin/revocation-metrics.ts';
+import { withAllRevocations } from './auth/all-revocations.ts';
 import { ApiKeyVerifier } from './auth/api-keys.ts';
+import { FollowedRevocations, type RevocationSource } from './auth/followed-revocations.ts';
 import type { OpenCredentials } from './auth/open-credentials.ts';
 import { StreamWatch } from './auth/stream-watch.ts';
 import { TokenVerifier } from './auth/token-verifier.ts';
@@ -97,6 +101,8 @@ export interface Gateway extends Stoppable {
   readonly port: number;
   readonly current: GenerationParts;
   readonly draining: boolean;
+  /** Whether it rejects all credentials, because it has not loaded the revocations of the cluster. */
+  readonly lacksRevocations: boolean;
   /** Checks certificates and credential files now. */
   reloadFiles(): Promise<void>;
   /**
@@ -122,11 +128,12 @@ export async function startGateway(dependencies: GatewayDependencies): Promise<G
   const certificates = await GatewayCertificates.open(config, logger);
   watchCertificateExpiry(metrics, certificates.shown, { clock: dependencies.clock, logger });
   const shared = createSharedParts(dependencies, certificates);
-  const { pipelining, drain, fleet } = shared;
+  const { pipelining, drain, fleet, revocations } = shared;
   let current = await openGeneration(config, dependencies, shared);
   exposeUpstreams(metrics, () => current.parts.upstreams.status());
   exposeLimits(metrics, () => current.parts.rates());
   exposeCredentials(metrics, () => current.parts.credentials.staleSources());
+  exposeRevocations(metrics, revocations);
   exposeCache(metrics, () => current.parts.cache.status());
 
   const app: EdgeApp = (request, response) => current.handle(request, response);
@@ -137,6 +144,7 @@ export async function startGateway(dependencies: GatewayDependencies): Promise<G
   handleProtocolErrors(server, pipelining, logger);
   exposeLoad(metrics, () => current.parts.load.status(), limitConnections(server, config));
   try {
+    await revocations.start(() => revocationSourceOf(current.parts));
     const http = await listen(server, {
       name: 'gateway',
       host: config.host,
@@ -154,6 +162,9 @@ export async function startGateway(dependencies: GatewayDependencies): Promise<G
       },
       get draining() {
         return drain.draining;
+      },
+      get lacksRevocations() {
+        return revocations.isIncomplete;
       },
       reloadFiles: async () => {
         await Promise.all([certificates.reload(), current.parts.credentials.reload()]);
@@ -180,6 +191,7 @@ export async function startGateway(dependencies: GatewayDependencies): Promise<G
         await http.stop();
         clearTimeout(deadline);
         http2?.close();
+        revocations.stop();
         current.retire();
         fleet.close();
         await certificates.stop();
@@ -187,10 +199,17 @@ export async function startGateway(dependencies: GatewayDependencies): Promise<G
     };
   } catch (error) {
     http2?.close();
+    revocations.stop();
     current.retire();
     await certificates.stop();
     throw error;
   }
+}
+
+function revocationSourceOf({ config, upstreams }: GenerationParts): RevocationSource {
+  const names = revocationUpstreams(config);
+  const bffs = names.length === 0 ? undefined : names.flatMap((name) => upstreams.group(name).instances);
+  return { bffs, isRequired: config.revocations.required };
 }
 
 /** Parts that all generations share. */
@@ -200,6 +219,7 @@ interface SharedParts {
   readonly requestMetrics: GatewayMetrics;
   readonly fleet: UpstreamFleet;
   readonly discovery: Discovery;
+  readonly revocations: FollowedRevocations;
   readonly authentications: RefCountedMap<Promise<Authentication>>;
   readonly limiters: RefCountedMap<KeyedRateLimiter>;
   readonly apiKeyRates: RefCountedMap<ApiKeyRates>;
@@ -230,6 +250,7 @@ function createSharedParts(
     requestMetrics: new GatewayMetrics(metrics),
     fleet: new UpstreamFleet({ clock, random, tls, signIdentity: () => signer.sign(gatewayItself) }),
     discovery: new Discovery(logger),
+    revocations: new FollowedRevocations({ sign: (identity) => signer.sign(identity), clock, logger }),
     authentications: new RefCountedMap((authentication) => {
       // If it could not be opened, there is nothing to close, and the error was already reported.
       closeAuthentication(authentication).catch((error: unknown) =>
@@ -253,7 +274,7 @@ async function openGeneration(
   const { auth, rateLimit } = config;
   using resources = new DisposableStack();
   const openAuthentication = async (): Promise<Authentication> => {
-    const credentials = await dependencies.openCredentials(auth);
+    const credentials = withAllRevocations(await dependencies.openCredentials(auth), shared.revocations);
     const tokens = new TokenVerifier(credentials, auth, clock);
     const apiKeys = new ApiKeyVerifier(credentials, clock);
     const streams = new StreamWatch(tokens, apiKeys, clock);
@@ -299,7 +320,9 @@ async function openGeneration(
   const steps = [
     shared.pipelining.step,
     shared.drain.step,
-    health(config.healthPath, () => (shared.drain.draining ? { status: 'draining' } : readinessOf(upstreams.status()))),
+    health(config.healthPath, () =>
+      shared.drain.draining ? { status: 'draining' } : readinessOf(upstreams.status(), shared.revocations.isIncomplete),
+    ),
     traceRequest(tracing),
     requestId(random),
     accessLog(logger, shared.requestMetrics, clock),

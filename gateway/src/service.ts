@@ -15,7 +15,6 @@ import type { Logger } from 'pino';
 import { Registry } from 'prom-client';
 import { startAdmin } from './admin/admin.ts';
 import { exposeCounting } from './admin/gateway-metrics.ts';
-import { readinessOf } from './admin/readiness.ts';
 import { openCredentials } from './auth/open-credentials.ts';
 import type { NotifyWorkers } from './cache/replication.ts';
 import { memoryPoints, type PointSource } from './limits/point-store.ts';
@@ -90,6 +89,7 @@ async function startWorker(primary: Primary, config: Config, logger: Logger): Pr
       rates: gateway.current.rates(),
       load: gateway.current.load.status(),
       cache: gateway.current.cache.status(),
+      lacksRevocations: gateway.lacksRevocations,
     }),
     purge: async (purge) => gateway.current.cache.purge(purge),
     prepare: ({ gateway: next }) => gateway.prepare(next),
@@ -138,7 +138,7 @@ async function startPrimary(
       if (workers.stopping) return { status: 'draining' };
       if (workers.running === 0) return { status: 'starting' };
       // Workers that are too busy to report still serve requests.
-      return readinessOf(await workers.upstreams().catch(() => []));
+      return workers.readiness().catch(() => ({ status: 'ready' }));
     },
   });
   const running = opened.move();

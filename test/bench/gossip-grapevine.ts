@@ -150,6 +150,7 @@ async function startMember(name: string, key: KeyRing, maxDatagramBytes: number,
     views: store.log.views,
     bodies: localBodies,
     schemas: store.log.schemas,
+    revocations: store.log.revocations,
     integrity: () => ({
       scrubber: createScrubber(store.log),
       repairs: createRepairs(store.log),

@@ -13,6 +13,7 @@ const tags = [
   { name: 'offline', description: 'For devices that are not always connected.' },
   { name: 'presence', description: 'Signals, which are not stored, and who is present in a topic.' },
   { name: 'schemas', description: 'JSON Schemas that messages must match.' },
+  { name: 'revocations', description: 'Credentials that all gateways reject.' },
   { name: 'queues', description: 'Work queues: why messages wait, and what to do about it.' },
   { name: 'cluster', description: 'For operators.' },
 ];

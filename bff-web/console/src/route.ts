@@ -9,12 +9,14 @@ export type Route =
   | { readonly page: 'message'; readonly id: string }
   | { readonly page: 'queues' }
   | { readonly page: 'queue'; readonly name: string }
+  | { readonly page: 'revocations' }
   | { readonly page: 'compare'; readonly a: string | undefined; readonly b: string | undefined };
 
 export const links = {
   overview: '#/',
   topics: '#/topics',
   queues: '#/queues',
+  revocations: '#/revocations',
   compare: '#/compare',
   node: (name: string) => `#/nodes/${encodeURIComponent(name)}`,
   topic: (name: string) => `#/topics/${encodeURIComponent(name)}`,
@@ -29,6 +31,7 @@ export function routeOf(hash: string): Route {
   if (kind === 'topics') return first === undefined ? { page: 'topics' } : { page: 'topic', name: first };
   if (kind === 'messages' && first !== undefined) return { page: 'message', id: first };
   if (kind === 'queues') return first === undefined ? { page: 'queues' } : { page: 'queue', name: first };
+  if (kind === 'revocations') return { page: 'revocations' };
   if (kind === 'compare') return { page: 'compare', a: first, b: second };
   return { page: 'overview' };
 }

@@ -8,6 +8,7 @@ import { NodePage } from './pages/node-page.tsx';
 import { OverviewPage } from './pages/overview-page.tsx';
 import { QueuePage } from './pages/queue-page.tsx';
 import { QueuesPage } from './pages/queues-page.tsx';
+import { RevocationsPage } from './pages/revocations-page.tsx';
 import { TopicPage } from './pages/topic-page.tsx';
 import { TopicsPage } from './pages/topics-page.tsx';
 import { ConnectionNote } from './parts/connection-note.tsx';
@@ -18,6 +19,7 @@ const tabs = [
   { name: 'Topics', href: links.topics, pages: ['topics', 'topic', 'message'] },
   { name: 'Queues', href: links.queues, pages: ['queues', 'queue'] },
   { name: 'Compare', href: links.compare, pages: ['compare'] },
+  { name: 'Revocations', href: links.revocations, pages: ['revocations'] },
 ];
 
 /** The header and the current page. Subscribes to the cluster here, so that all pages have its current state. */
@@ -87,6 +89,8 @@ function Page({ route, news, sampled }: PageProps) {
       return <QueuesPage />;
     case 'queue':
       return <QueuePage key={route.name} name={route.name} />;
+    case 'revocations':
+      return <RevocationsPage />;
     case 'compare':
       return <ComparePage a={route.a} b={route.b} cluster={news.cluster} />;
   }

@@ -14,6 +14,7 @@ import './presence.ts';
 import './cluster.ts';
 import './forget.ts';
 import './repair.ts';
+import './revocation.ts';
 import './queue-group.ts';
 import './define-group.ts';
 import './unsettled-message.ts';

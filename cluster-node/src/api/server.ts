@@ -27,6 +27,7 @@ import { publishHandlers } from './messages/publish-handlers.ts';
 import { schemaHandlers } from './messages/schema-handlers.ts';
 import { topicHandlers } from './messages/topic-handlers.ts';
 import { queueHandlers } from './queues/queue-handlers.ts';
+import { revocationHandlers } from './revocation-handlers.ts';
 import { ChangeHub } from './streams/change-hub.ts';
 import { relayHandlers } from './streams/relay-handlers.ts';
 import { type Streams, streamHandlers } from './streams/stream-handlers.ts';
@@ -66,6 +67,7 @@ export async function startNodeHttp(options: NodeHttpOptions, address: ListenOpt
   const closeStreams = (): void => {
     for (const kind of Object.values(streams)) kind.close();
     options.queues?.endWaits();
+    options.service.revocations.endWaits();
   };
   const limits = {
     maxHeaderSize: maxHeaderBytes,
@@ -96,6 +98,7 @@ function nodeApi(options: NodeHttpOptions, streams: Streams): RequestListener {
     ...streamHandlers(service, streams),
     ...relayHandlers(streams.relay),
     ...schemaHandlers(service, options.maxBodyBytes),
+    ...revocationHandlers(service),
     ...logHandlers(service, treeHash),
     ...clusterHandlers(options),
   };

@@ -33,6 +33,7 @@ export function startReplication(startup: Startup, data: NodeData, network: Node
     views: store.views,
     bodies: data.bodies,
     schemas: store.schemas,
+    revocations: store.revocations,
     integrity: (self) => createIntegrity(startup, self, access),
     disk: data.disk,
     transport,

@@ -15,6 +15,7 @@ import { checkSchema } from './store/schema.ts';
 import { type StoreObserver, silentObserver } from './store/store-observer.ts';
 import { unsignedPlace } from './unsigned-commit.ts';
 import { IndexedLogStore } from './views/indexed-log-store.ts';
+import type { LoggedRevocations } from './views/logged-revocations.ts';
 import type { RequestedErasures } from './views/requested-erasures.ts';
 import type { TopicSchemas } from './views/topic-schemas.ts';
 import type { Views } from './views/views.ts';
@@ -32,6 +33,7 @@ export interface NodeStore {
   readonly wipe: JournaledKeyValue['wipe'];
   /** The schemas of messages. */
   readonly schemas: TopicSchemas;
+  readonly revocations: LoggedRevocations;
   /** Origins whose head or tree was damaged and has been rebuilt. */
   readonly recovered: readonly string[];
   /** Waits for pending commits, then releases the folder. */
@@ -70,6 +72,7 @@ export async function openNodeStore(dataDir: string, observer: StoreObserver = s
       // A crash of release 0.2.0 may have left a copy of a text there.
       wipe: (places, stop) => data.wipe([...places, unsignedPlace], stop),
       schemas: store.schemas,
+      revocations: store.revocations,
       close: async () => {
         await store.close();
         lock.release();

@@ -2,7 +2,7 @@ import type { UpstreamStatus } from '../upstreams/upstream-pool.ts';
 
 /** What `/readyz` of the admin listener returns. */
 export interface Readiness {
-  /** `distrusted`: every instance of an upstream rejects the identities that this gateway signs. */
+  /** `starting`: no worker runs, or the revocations are not loaded. `distrusted`: every instance of an upstream rejects the identities that this gateway signs. */
   readonly status: 'ready' | 'starting' | 'draining' | 'distrusted';
   readonly reason?: string;
 }
@@ -12,7 +12,8 @@ export interface Readiness {
  * others. If all instances of an upstream do, the fault may be this gateway's, and other gateways can serve the
  * clients.
  */
-export function readinessOf(upstreams: readonly UpstreamStatus[]): Readiness {
+export function readinessOf(upstreams: readonly UpstreamStatus[], lacksRevocations: boolean): Readiness {
+  if (lacksRevocations) return { status: 'starting', reason: 'No BFF has sent the revocations of the cluster yet.' };
   for (const { name, instances } of upstreams) {
     const reason = instances[0]?.distrust;
     if (reason === undefined || instances.some(({ distrust }) => distrust === undefined)) continue;

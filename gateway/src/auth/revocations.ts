@@ -7,7 +7,11 @@ import { readCredentials, unusableCredentials } from './credential-file.ts';
 export interface Revocable {
   /** `jti` of a token. */
   readonly tokenId?: string | undefined;
+  /** See `tokenDigest`. */
+  readonly tokenDigest?: string;
   readonly apiKeyId?: string;
+  /** When it was issued, by the clock of its issuer. `iat` has whole seconds, so a token counts as issued at the start of its second. */
+  readonly issuedAtMs?: number | undefined;
   /** The principal, with all its credentials. */
   readonly subject: string;
 }
@@ -15,6 +19,8 @@ export interface Revocable {
 /** Credentials that were revoked before they expired. Each call uses the current list. */
 export interface Revocations {
   covers(credential: Revocable): boolean;
+  /** Whether any credential may be revoked, because the list was not loaded yet. */
+  readonly isIncomplete?: boolean;
 }
 
 const what = 'revocation list';
@@ -50,8 +56,10 @@ export function parseRevocations(text: string, path: string, before?: Revocation
   };
 }
 
-/** Throws `REVOKED` if the credential was revoked. */
+/** Throws `REVOKED` if the credential was revoked, and `UNAVAILABLE` while that is unknown. */
 export function rejectRevoked(revocations: Revocations, credential: Revocable): void {
-  if (!revocations.covers(credential)) return;
-  throw new GrapevineError('REVOKED', 'These credentials were revoked.');
+  if (revocations.covers(credential)) throw new GrapevineError('REVOKED', 'These credentials were revoked.');
+  if (revocations.isIncomplete !== true) return;
+  const message = 'The gateway has just started, and cannot reach the cluster to learn which credentials are revoked.';
+  throw new GrapevineError('UNAVAILABLE', message, { retryAfterSeconds: 1 });
 }

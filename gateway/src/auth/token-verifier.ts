@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto';
+import { tokenDigest } from '@grapevine/shared/identity/token-digest.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { LRUCache } from 'lru-cache';
 import type { Caller } from './caller.ts';
@@ -6,7 +7,7 @@ import { callerOf, tokenIdOf } from './claims.ts';
 import type { Credentials } from './credentials.ts';
 import { invalidToken } from './invalid-token.ts';
 import { type Issuer, type IssuersConfig, issuersOf, mainIssuerOf } from './issuers.ts';
-import { rejectRevoked } from './revocations.ts';
+import { type Revocable, rejectRevoked } from './revocations.ts';
 import { claimedIssuer, signedClaims } from './signed-claims.ts';
 import type { TokenKeys } from './token-keys.ts';
 
@@ -18,8 +19,7 @@ export interface TokenRules extends IssuersConfig {
 
 export interface VerifiedToken {
   readonly identity: Caller;
-  /** `jti`, which identifies this token in the revocation list. */
-  readonly tokenId: string | undefined;
+  readonly revocable: Revocable;
   /** First wall-clock millisecond at which the token is no longer valid, including clock skew. */
   readonly expiresMs: number;
   /** The keys of its issuer, and their version when its check began. */
@@ -91,11 +91,9 @@ export class TokenVerifier {
   }
 
   /** False after any change of the keys, because the one that was used may be gone. Fetching a new key is such a change too. */
-  isStillValid({ identity: { subject }, tokenId, expiresMs, keys, keysVersion }: VerifiedToken): boolean {
+  isStillValid({ revocable, expiresMs, keys, keysVersion }: VerifiedToken): boolean {
     const { revocations } = this.#credentials;
-    return (
-      keysVersion === keys.version && this.#clock.wallMs() < expiresMs && !revocations.covers({ tokenId, subject })
-    );
+    return keysVersion === keys.version && this.#clock.wallMs() < expiresMs && !revocations.covers(revocable);
   }
 
   #cached(token: string): VerifiedToken | undefined {
@@ -117,10 +115,12 @@ export class TokenVerifier {
     });
     const tokenId = tokenIdOf(claims, issuer);
     const identity = callerOf(claims, issuer);
-    rejectRevoked(this.#credentials.revocations, { tokenId, subject: identity.subject });
-    const { exp = 0 } = claims;
+    const { exp = 0, iat } = claims;
+    const issuedAtMs = iat === undefined ? undefined : iat * 1_000;
+    const revocable = { subject: identity.subject, tokenId, tokenDigest: tokenDigest(token), issuedAtMs };
+    rejectRevoked(this.#credentials.revocations, revocable);
     if (!Number.isFinite(exp)) throw invalidToken('its exp must be a finite number');
-    return { identity, tokenId, expiresMs: (exp + clockSkewSeconds) * 1_000, keys, keysVersion };
+    return { identity, revocable, expiresMs: (exp + clockSkewSeconds) * 1_000, keys, keysVersion };
   }
 
   /** Tokens of unknown issuers go to the main one, whose checks reject them. */

@@ -47,8 +47,9 @@ export function startProcess(environment: Record<string, string>, args: readonly
       GRAPEVINE_GATEWAY__WORKERS: '1',
       // Tests share the machine with other programs.
       GRAPEVINE_GATEWAY__LOAD__MAX_LOOP_DELAY_MS: '60000',
-      // Keeps health checks away from tests that count an upstream's requests.
+      // Keeps health checks and the poll for revocations away from tests that count an upstream's requests.
       GRAPEVINE_GATEWAY__HEALTH_CHECK__INTERVAL_MS: '3600000',
+      GRAPEVINE_GATEWAY__REVOCATIONS__UPSTREAMS: '[]',
       GRAPEVINE_GATEWAY__AUTH__JWKS_FILE: jwksFile,
       GRAPEVINE_SECRETS__EDGE_KEY_FILE: edgeKeyFile,
       GRAPEVINE_GATEWAY__UPSTREAMS__MOBILE: nowhere,

@@ -82,8 +82,9 @@ export async function startRunningGateway(
       drainMs: 200,
       // Tests share the machine with other programs.
       load: { maxLoopDelayMs: 60_000 },
-      // Keeps health checks away from tests that count an upstream's requests.
+      // Keeps health checks and the poll for revocations away from tests that count an upstream's requests.
       healthCheck: { intervalMs: 3_600_000 },
+      revocations: { upstreams: [] },
       upstreams: { web: [web.url], mobile: [mobile.url], ...upstreams },
       ...settings,
     },

@@ -10,6 +10,7 @@ import { exposeGauge } from '@grapevine/shared/telemetry/scraped-metrics.ts';
 import type { Logger } from 'pino';
 import { AggregatorRegistry, type Registry } from 'prom-client';
 import { z } from 'zod';
+import { type Readiness, readinessOf } from '../admin/readiness.ts';
 import type { Purge } from '../cache/purge.ts';
 import type { CacheStatus } from '../cache/response-cache.ts';
 import type { LoadStatus } from '../limits/load-limits.ts';
@@ -119,6 +120,12 @@ export class Workers implements Stoppable {
 
   async upstreams(): Promise<readonly UpstreamStatus[]> {
     return mergeUpstreams((await this.#reports()).map((report) => report.upstreams));
+  }
+
+  async readiness(): Promise<Readiness> {
+    const reports = await this.#reports();
+    const lacksRevocations = reports.some((report) => report.lacksRevocations);
+    return readinessOf(mergeUpstreams(reports.map((report) => report.upstreams)), lacksRevocations);
   }
 
   async load(): Promise<LoadStatus> {

@@ -13,6 +13,7 @@ export interface WorkerReport {
   readonly rates: readonly RateStatus[];
   readonly load: LoadStatus;
   readonly cache: CacheStatus;
+  readonly lacksRevocations: boolean;
 }
 
 const breakerOrder = ['closed', 'half-open', 'open'] as const;

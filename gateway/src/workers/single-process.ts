@@ -43,7 +43,9 @@ export async function startSingleProcess(
     countedIn: () => points.countedIn,
     load: async () => gateway.current.load.status(),
     readiness: async () =>
-      gateway.draining ? { status: 'draining' } : readinessOf(gateway.current.upstreams.status()),
+      gateway.draining
+        ? { status: 'draining' }
+        : readinessOf(gateway.current.upstreams.status(), gateway.lacksRevocations),
   }).catch(async (error: unknown) => {
     await gateway.stop();
     throw error;

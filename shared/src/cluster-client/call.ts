@@ -62,7 +62,7 @@ export function callOf<Name extends OperationName>(name: Name, request: RequestO
     response: operation.response,
     repeatable: repeatable === 'withKeys' ? hasAllKeys(terms) : repeatable !== false,
     waitsMs,
-    isLongPoll: waits === 'forJobs' && waitsMs > 0,
+    isLongPoll: (waits === 'forJobs' || waits === 'forNews') && waitsMs > 0,
     // Another node replaces a hung owner long before the call's time is up.
     endsIfHung: operation.node === 'owner' && repeatable === true,
     ...encodeRequest(name, request),
@@ -75,7 +75,7 @@ export function hasAllKeys({ messages = [] }: CallTerms): boolean {
 }
 
 function waitOf(waits: Command['waits'], { acks = 1, timeoutMs = defaultTimeoutMs, waitMs = 0 }: CallTerms): number {
-  if (waits === 'forJobs') return waitMs;
+  if (waits === 'forJobs' || waits === 'forNews') return waitMs;
   // A write with one ack does not wait for other nodes.
   if (waits === 'forAcks') return acks > 1 ? timeoutMs : 0;
   return waits ?? 0;

@@ -10,7 +10,8 @@ const startPage: Pick<RouteInput, 'redirect' | 'scopes' | 'methods'> = {
   methods: [...pages],
 };
 const publishers = [...operations.publish.scope];
-const readersAndWriters = [operations.readPage.scope, ...publishers];
+const revokers = { read: [...operations.listRevocations.scope], write: [...operations.revoke.scope] };
+const webUsers = [operations.readPage.scope, ...publishers, 'cluster:revoke' as const];
 const schemaUsers = [...operations.readSchema.scope];
 /** Each field of the GraphQL schema also requires its own scope. */
 const webApi: RouteInput = {
@@ -18,7 +19,7 @@ const webApi: RouteInput = {
   path: '/web/**',
   upstream: 'web',
   webSockets: true,
-  scopes: { read: readersAndWriters, write: readersAndWriters },
+  scopes: { read: webUsers, write: webUsers },
 };
 /** Short calls are most of the traffic, and `dispatch` forwards them in less processor time. */
 const mobileCalls = { upstream: 'mobile', engine: 'dispatch' } as const;
@@ -125,6 +126,7 @@ export const builtInRoutes: RouteInput[] = [
   { ...mobileApi, name: 'mobile-topic', path: '/mobile/v1/topics/{topic}/**' },
   schemasApi,
   { ...schemasApi, name: 'mobile-schema', path: '/mobile/v1/schemas/{pattern}/**' },
+  { ...mobileCalls, name: 'mobile-revocations', path: '/mobile/v1/revocations', scopes: revokers },
   queuesApi,
   { ...queuesApi, name: 'mobile-queue', path: '/mobile/v1/queues/{group}/**' },
   mobileApi,
@@ -136,6 +138,7 @@ export const builtInRoutes: RouteInput[] = [
   calls('service-signal', '/grapevine.v1.Presence/SendSignal', publishers),
   calls('service-join', '/grapevine.v1.Presence/Join', publishers),
   calls('service-presence', '/grapevine.v1.Presence/**', operations.readPage.scope),
+  calls('service-revocations', '/grapevine.v1.Revocations/**', revokers),
   calls('service-cluster', '/grapevine.v1.Cluster/**', operations.heads.scope),
   calls('service-health', '/grpc.health.v1.Health/**', 'public'),
   calls('service-reflection', '/grpc.reflection.v1.ServerReflection/**', 'public'),

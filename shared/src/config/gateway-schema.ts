@@ -6,6 +6,7 @@ import { edgeTls } from './edge-tls-schema.ts';
 import { baseUrl, clientTls, file, host, largestRequestBytes, networks, port } from './fields.ts';
 import { issuers, requireDistinctIssuers, tokenRequirements } from './issuers-schema.ts';
 import { redisUrl, tlsIsUnused, tlsIsUsed } from './redis-fields.ts';
+import { revocations } from './revocations-schema.ts';
 import { routeProblems } from './route-problems.ts';
 import { routeList } from './route-schema.ts';
 import { upstream, upstreamTls } from './upstream-schema.ts';
@@ -138,6 +139,7 @@ export const gateway = z
       })
       .superRefine(requireDistinctIssuers)
       .prefault({}),
+    revocations,
     ipAccess: z
       .strictObject({
         allow: networks.describe('Addresses and networks that may send requests; empty allows all.'),
@@ -408,12 +410,14 @@ export const gateway = z
   })
   .superRefine((section, context) => {
     for (const problem of routeProblems(section)) context.addIssue({ code: 'custom', ...problem });
-    for (const [index, name] of (section.upstreamTls?.upstreams ?? []).entries()) {
-      // In the default list, although configurations of earlier releases do not have it.
-      if (Object.hasOwn(section.upstreams, name) || name === 'service') continue;
-      const known = Object.keys(section.upstreams).join(', ');
-      const message = `there is no upstream ${name}; expected one of ${known}`;
-      context.addIssue({ code: 'custom', path: ['upstreamTls', 'upstreams', index], message });
+    for (const option of ['upstreamTls', 'revocations'] as const) {
+      for (const [index, name] of (section[option]?.upstreams ?? []).entries()) {
+        // In the default list, although configurations of earlier releases do not have it.
+        if (Object.hasOwn(section.upstreams, name) || (option === 'upstreamTls' && name === 'service')) continue;
+        const known = Object.keys(section.upstreams).join(', ');
+        const message = `there is no upstream ${name}; expected one of ${known}`;
+        context.addIssue({ code: 'custom', path: [option, 'upstreams', index], message });
+      }
     }
   })
   .prefault({});

@@ -45,8 +45,8 @@ export interface Command extends Resource {
    * - `afterFailure`: but not while the first attempt may still take effect at a node that has only paused.
    */
   readonly repeatable: boolean | 'withKeys' | 'afterFailure';
-  /** The node may delay its response: for the `acks` within `timeoutMs`, for jobs within `waitMs`, or for this many milliseconds. */
-  readonly waits?: 'forAcks' | 'forJobs' | number;
+  /** The node may delay its response: for the `acks` within `timeoutMs`, for jobs or other news within `waitMs`, or for this many milliseconds. */
+  readonly waits?: 'forAcks' | 'forJobs' | 'forNews' | number;
 }
 
 export type Operation = Read | Command;

@@ -31,6 +31,7 @@ import {
 import * as queues from './queue-api.ts';
 import { relayResponseSchema, relayUpdateSchema, sourceSchema } from './relay.ts';
 import { nodeNameSchema, repairReportSchema, repairRequestSchema, repairResponseMs } from './repair.ts';
+import * as revocation from './revocation.ts';
 import { topicOfSegment } from './topic-name.ts';
 import { topicPatternSchema } from './topic-pattern.ts';
 import { wholeNumber } from './whole-number.ts';
@@ -415,6 +416,44 @@ const clusterOperations = {
   },
 } as const satisfies Record<string, Operation>;
 
+/** Nodes of release 0.2.0 respond with `NOT_FOUND`, so that others are asked. */
+const ofRevocations = { scope: ['cluster:revoke', 'cluster:admin'], node: 'withData' } as const;
+
+const revocationOperations = {
+  /** Makes all gateways reject a token, a session, or what a principal was issued so far. Throws `TOO_MANY_REVOCATIONS`. */
+  revoke: {
+    ...ofRevocations,
+    method: 'POST',
+    path: '/v1/revocations',
+    body: revocation.revokeRequestSchema,
+    // The longest token, with all characters escaped.
+    maxBytes: 100 * kib,
+    response: revocation.revokeResponseSchema,
+    repeatable: true,
+    waits: revocation.revocationLimits.spreadMs,
+  },
+  /** The newest revocations that still apply. */
+  listRevocations: {
+    ...ofRevocations,
+    method: 'GET',
+    path: '/v1/revocations',
+    query: revocation.revocationsQuerySchema,
+    response: revocation.revocationsResponseSchema,
+  },
+  /** The long poll of gateways. They retry it themselves; as a repeatable call, it would keep idle BFFs checking the health of its node. */
+  followRevocations: {
+    ...ofRevocations,
+    method: 'POST',
+    path: '/v1/revocations/changes',
+    body: revocation.followRequestSchema,
+    // A position with 4,000 origins.
+    maxBytes: 256 * kib,
+    response: revocation.followResponseSchema,
+    repeatable: false,
+    waits: 'forNews',
+  },
+} as const satisfies Record<string, Operation>;
+
 /** Signals and presence. BFFs call these for all their clients, so they require their scopes for all topics. */
 const relayOperations = {
   relay: {
@@ -444,6 +483,7 @@ export const operations = {
   ...queueOperations,
   ...relayOperations,
   ...schemaOperations,
+  ...revocationOperations,
   ...clusterOperations,
 };
 

@@ -191,6 +191,13 @@ export const catalogue = {
     remedy: 'Change the schema so that it accepts everything that the current one does, or force the change.',
     retryable: false,
   },
+  TOO_MANY_REVOCATIONS: {
+    status: 409,
+    title: 'The list of revocations is full',
+    remedy:
+      'Use the revocation file until some have expired, and give later ones an `expiresAt` that fits your tokens.',
+    retryable: false,
+  },
   GROUP_IN_USE: {
     status: 409,
     title: 'The group exists with other topics, another filter or another order',

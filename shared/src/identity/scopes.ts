@@ -10,6 +10,7 @@ export const scopes = [
   'messages:erase',
   'queues:work',
   'cluster:read',
+  'cluster:revoke',
   'cluster:admin',
 ] as const;
 export type Scope = (typeof scopes)[number];

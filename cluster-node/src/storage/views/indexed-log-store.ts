@@ -1,5 +1,10 @@
 import type { SignedHead } from '@grapevine/shared/log/head.ts';
-import { closedLogsTopic, erasuresTopic, schemasTopic } from '@grapevine/shared/log/internal-topics.ts';
+import {
+  closedLogsTopic,
+  erasuresTopic,
+  revocationsTopic,
+  schemasTopic,
+} from '@grapevine/shared/log/internal-topics.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { NodeReader } from '@grapevine/shared/merkle/tree-reader.ts';
 import { ClosedLogs } from '../../replication/closed-logs/closed-logs.ts';
@@ -18,6 +23,7 @@ import { WriteQueue } from '../store/write-queue.ts';
 import { appendSegment } from './append-segment.ts';
 import { buildStates } from './build-states.ts';
 import { eraseAtOnce } from './erase-at-once.ts';
+import { LoggedRevocations } from './logged-revocations.ts';
 import { walkForward } from './postings.ts';
 import { RequestedErasures } from './requested-erasures.ts';
 import { SegmentCache } from './segment-cache.ts';
@@ -38,6 +44,7 @@ export class IndexedLogStore implements LogStore {
   readonly #indexes = new Indexes();
   readonly erasures = new RequestedErasures();
   readonly schemas = new TopicSchemas();
+  readonly revocations = new LoggedRevocations();
   readonly closedLogs: ClosedLogs;
   readonly #segments: SegmentCache;
   readonly #writes: WriteQueue;
@@ -96,6 +103,7 @@ export class IndexedLogStore implements LogStore {
         for (const checked of segments) {
           this.erasures.committed(checked);
           this.schemas.committed(checked);
+          this.revocations.committed(checked);
           this.closedLogs.committed(checked.segment.origin, checked.entries);
         }
         resolve();
@@ -179,6 +187,7 @@ export class IndexedLogStore implements LogStore {
   #loadRecords(): void {
     for (const entry of this.#entriesOf(erasuresTopic)) this.erasures.add(entry, false);
     this.schemas.load(this.#entriesOf(schemasTopic));
+    this.revocations.load(this.#entriesOf(revocationsTopic));
     this.closedLogs.load(this.#entriesOf(closedLogsTopic));
   }
 

@@ -1,0 +1,57 @@
+import { documents } from '@grapevine/client/documents.ts';
+import { useState } from 'preact/hooks';
+import { type Revocation, revocationsSchema } from '../api/revocations.ts';
+import { usePolledQuery } from '../api/use-polled-query.ts';
+import { count, dateAndTime, printable } from '../format.ts';
+import { type Column, DataTable } from '../parts/data-table.tsx';
+import { Problem } from '../parts/problem.tsx';
+import { RevokeForm } from '../parts/revoke-form.tsx';
+
+/** Lists the revocations that apply, and adds one. */
+export function RevocationsPage() {
+  const [id, setId] = useState('');
+  const variables = id === '' ? {} : { id };
+  const { data, problem, again } = usePolledQuery(revocationsSchema, documents.revocations, variables);
+  const { items = [], total = 0 } = data?.revocations ?? {};
+  return (
+    <>
+      <section class="card" aria-labelledby="revoke-title">
+        <h1 id="revoke-title">Revocations</h1>
+        <RevokeForm onRevoked={again} />
+      </section>
+      <section class="card" aria-labelledby="revocations-title">
+        <h2 id="revocations-title">In force</h2>
+        <div class="fields">
+          <label>
+            Find a principal or token id
+            <input type="search" maxLength={300} onChange={({ currentTarget }) => setId(currentTarget.value)} />
+          </label>
+        </div>
+        <Problem problem={problem} />
+        {data === undefined && problem === undefined && <p class="note">Loading…</p>}
+        {items.length > 0 && <DataTable caption="Revocations" columns={columns} rows={items} keyOf={keyOf} />}
+        {data !== undefined && (
+          <p class="note">
+            {total === 0 && 'There are none. '}
+            {total > items.length && `These are the newest ${items.length} of ${count(total)}. `}
+            The revocation files of gateways are not shown.
+          </p>
+        )}
+      </section>
+    </>
+  );
+}
+
+const kinds = { PRINCIPAL: 'principal', TOKEN: 'token', SESSION: 'session (signed out)' };
+
+const columns: readonly Column<Revocation>[] = [
+  { name: 'Revoked', cell: ({ id }) => <span class="stranger">{printable(id)}</span> },
+  { name: 'Kind', cell: ({ kind }) => kinds[kind] },
+  { name: 'Since', cell: ({ createdAt }) => dateAndTime(createdAt) },
+  { name: 'Until', cell: ({ expiresAt }) => dateAndTime(expiresAt) },
+  { name: 'By', cell: ({ author }) => <span class="stranger">{printable(author)}</span> },
+];
+
+function keyOf({ kind, id, createdAt }: Revocation): string {
+  return `${kind} ${createdAt} ${id}`;
+}

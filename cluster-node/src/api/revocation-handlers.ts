@@ -1,0 +1,11 @@
+import { closeSignal } from '@grapevine/shared/http/close-signal.ts';
+import type { NodeFacade } from '../node-facade.ts';
+import type { Handlers } from './dispatcher.ts';
+
+export function revocationHandlers(service: NodeFacade): Handlers<'revoke' | 'listRevocations' | 'followRevocations'> {
+  return {
+    revoke: (request, { identity }) => service.revocations.revoke(identity.subject, request),
+    listRevocations: (query) => service.revocations.list(query),
+    followRevocations: (follow, { request }) => service.revocations.follow(follow, closeSignal(request.socket)),
+  };
+}

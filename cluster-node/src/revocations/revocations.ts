@@ -1,0 +1,107 @@
+import { limits } from '@grapevine/shared/contracts/limits.ts';
+import type { Member } from '@grapevine/shared/contracts/node-api.ts';
+import {
+  type FollowRequest,
+  type FollowResponse,
+  type Revocation,
+  type RevocationsQuery,
+  type RevocationsResponse,
+  type RevokeRequest,
+  type RevokeResponse,
+  revocationLimits,
+} from '@grapevine/shared/contracts/revocation.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { PublishOutcome, WriteConcern } from '../publisher.ts';
+import type { EntryDraft } from '../replication/core/entry-draft.ts';
+import type { LoggedRevocations } from '../storage/views/logged-revocations.ts';
+import { revocationRecord } from '../storage/views/revocation-record.ts';
+import { requestedRevocation } from './requested-revocation.ts';
+
+/** Revocations in one response to a gateway: 100 KB of usual ones, and less than 1 MB. */
+const pageSize = 1_000;
+/** Requests that wait for revocations: one for each worker of each gateway. Further ones get their response immediately. */
+const maxWaiting = 10_000;
+
+interface RevocationPorts {
+  /** Appends a record to the node's log. */
+  write(record: EntryDraft, concern: WriteConcern): Promise<PublishOutcome>;
+  members(): readonly Member[];
+  readonly clock: Clock;
+}
+
+/** Adds revocations to the log, and serves them to operators and gateways. Nodes themselves do not apply them. */
+export class Revocations {
+  readonly #logged: LoggedRevocations;
+  readonly #ports: RevocationPorts;
+  readonly #waiting = new Set<() => void>();
+
+  constructor(logged: LoggedRevocations, ports: RevocationPorts) {
+    this.#logged = logged;
+    this.#ports = ports;
+    logged.onChange(() => this.endWaits());
+  }
+
+  /** Waits a moment for the other live nodes to store it. Throws `INVALID_ARGUMENT`, `TOO_MANY_REVOCATIONS`, and like a publish. */
+  async revoke(author: string, request: RevokeRequest): Promise<RevokeResponse> {
+    const atMs = this.#ports.clock.wallMs();
+    const revocation = requestedRevocation(request, atMs);
+    this.#requireRoom(author, revocation, atMs);
+    const live = this.#ports.members().filter(({ state }) => state === 'alive').length;
+    const concern = { acks: Math.max(1, Math.min(live, limits.acks)), timeoutMs: revocationLimits.spreadMs };
+    const { results } = await this.#ports.write(revocationRecord(author, revocation), concern);
+    return { revocation: { ...revocation, author, atMs }, heldBy: results[0]?.heldBy ?? 1 };
+  }
+
+  /** Returns the newest first. */
+  list({ limit, id, kind }: RevocationsQuery): RevocationsResponse {
+    const matching = this.#logged
+      .current(this.#ports.clock.wallMs())
+      .filter((one) => one.id === (id ?? one.id) && one.kind === (kind ?? one.kind));
+    const newestFirst = matching.sort((a, b) => a.atMs - b.atMs).reverse();
+    return { items: newestFirst.slice(0, limit), total: matching.length };
+  }
+
+  /** Returns the revocations that follow `after`. If there are none, waits for the next one, for `waitMs` or until `signal` is aborted. */
+  async follow({ after, waitMs }: FollowRequest, signal: AbortSignal): Promise<FollowResponse> {
+    const read = (): FollowResponse => this.#logged.after(after, pageSize, this.#ports.clock.wallMs());
+    const page = read();
+    if (page.items.length > 0 || waitMs === 0 || signal.aborted || this.#waiting.size >= maxWaiting) return page;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const wake = (): void => resolve();
+    const timer = setTimeout(wake, waitMs);
+    this.#waiting.add(wake);
+    signal.addEventListener('abort', wake);
+    await promise;
+    clearTimeout(timer);
+    this.#waiting.delete(wake);
+    signal.removeEventListener('abort', wake);
+    return read();
+  }
+
+  /** Lets all calls of `follow` return now. */
+  endWaits(): void {
+    for (const wake of this.#waiting) wake();
+  }
+
+  /** Requests that run at the same time, or at several nodes, can exceed a limit by their number. */
+  #requireRoom(author: string, { kind }: Revocation, nowMs: number): void {
+    const { ofOperators, ofSessions, sessionsPerPrincipal } = revocationLimits;
+    const current = this.#logged.current(nowMs);
+    const sessions = current.filter((one) => one.kind === 'session');
+    if (kind !== 'session') {
+      requireBelow(ofOperators, current.length - sessions.length, 'tokens and principals');
+      return;
+    }
+    requireBelow(ofSessions, sessions.length, 'sessions');
+    requireBelow(sessionsPerPrincipal, sessions.filter((one) => one.author === author).length, 'sessions of this user');
+  }
+}
+
+function requireBelow(limit: number, found: number, what: string): void {
+  if (found < limit) return;
+  throw new GrapevineError(
+    'TOO_MANY_REVOCATIONS',
+    `Expected fewer than ${limit} revocations of ${what}, found ${found}.`,
+  );
+}

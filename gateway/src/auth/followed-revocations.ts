@@ -1,0 +1,198 @@
+import { pause } from '@grapevine/shared/cluster-client/pause.ts';
+import {
+  followResponseSchema,
+  gatewayPaths,
+  type Revocation,
+  type RevocationPosition,
+  revocationLimits,
+  revokeResponseSchema,
+} from '@grapevine/shared/contracts/revocation.ts';
+import type { Identity } from '@grapevine/shared/identity/identity.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Logger } from 'pino';
+import { type Bff, callSomeBff } from './bff-calls.ts';
+import { RevocationIndex } from './revocation-index.ts';
+import type { Revocable, Revocations } from './revocations.ts';
+
+/**
+ * - `off`: no upstream is a BFF.
+ * - `loading`: no BFF has sent the whole list since the start.
+ * - `unsupported`: the BFFs or nodes have no revocations, as in release 0.2.0.
+ * - `cut-off`: the list may lack the newest revocations.
+ */
+export const followStates = ['off', 'loading', 'following', 'unsupported', 'cut-off'] as const;
+export type FollowState = (typeof followStates)[number];
+
+/** What follows from the current configuration. */
+export interface RevocationSource {
+  /** Undefined if no upstream is a BFF. */
+  readonly bffs: readonly Bff[] | undefined;
+  /** Whether credentials are rejected until the list is loaded. */
+  readonly isRequired: boolean;
+}
+
+export interface FollowPorts {
+  readonly sign: (identity: Identity) => string;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/** Milliseconds before the next request. Revocations that arrive meanwhile share one check of all open streams. */
+const pausesMs: Readonly<Record<FollowState, number>> = {
+  off: 10_000,
+  loading: 250,
+  following: 200,
+  unsupported: 10_000,
+  'cut-off': 1_000,
+};
+/** Milliseconds for a BFF's response, in addition to the time for which it may wait. */
+const responseMs = 3_000;
+/** Longest delay of the gateway's start by the first load. */
+const startMs = 2_000;
+/** Milliseconds between two searches for obsolete revocations. */
+const dropEveryMs = 60_000;
+/** Milliseconds between two reads of the whole list. The repair of a damaged or forked log can put revocations before the position. */
+const rereadEveryMs = 3_600_000;
+
+const gatewayItself: Identity = { subject: 'gateway', scopes: ['cluster:revoke'] };
+
+/** The revocations in the cluster's log, followed through a BFF by one long poll. The list stays in force while none can be reached. */
+export class FollowedRevocations implements Revocations {
+  readonly #index = new RevocationIndex();
+  readonly #ports: FollowPorts;
+  readonly #listeners = new Set<() => void>();
+  readonly #stopping = new AbortController();
+  #source: () => RevocationSource = () => ({ bffs: undefined, isRequired: true });
+  #state: FollowState = 'loading';
+  #position: RevocationPosition = {};
+  /** Whether the current series of failures was logged. */
+  #hasWarned = false;
+
+  constructor(ports: FollowPorts) {
+    this.#ports = ports;
+  }
+
+  get state(): FollowState {
+    return this.#state;
+  }
+
+  get size(): number {
+    return this.#index.size;
+  }
+
+  get isIncomplete(): boolean {
+    return this.#state === 'loading' && this.#source().isRequired;
+  }
+
+  covers(credential: Revocable): boolean {
+    return this.#index.covers(credential);
+  }
+
+  /** Calls `listener` after new revocations, until the returned function is called. */
+  onChange(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  }
+
+  /** Follows the log until `stop`. Resolves after the first attempt to load the list, so that a usual start rejects no request. */
+  async start(source: () => RevocationSource): Promise<void> {
+    this.#source = source;
+    const attempted = new AbortController();
+    void this.#follow(() => attempted.abort());
+    await pause(startMs, attempted.signal);
+  }
+
+  stop(): void {
+    this.#stopping.abort();
+  }
+
+  /**
+   * Revokes a session of `subject`: in this process immediately, and in all others if the cluster has revocations. Throws `UNAVAILABLE` or
+   * `TOO_MANY_REVOCATIONS` if the cluster may not have stored it.
+   */
+  async revokeToken({
+    tokenId,
+    subject,
+    expiresMs,
+  }: {
+    tokenId: string;
+    subject: string;
+    expiresMs: number;
+  }): Promise<void> {
+    const { ofOperators, ofSessions } = revocationLimits;
+    if (this.size < ofOperators + ofSessions) this.#add([{ kind: 'session', id: tokenId, expiresMs }]);
+    const { bffs } = this.#source();
+    if (bffs === undefined) return;
+    await callSomeBff(bffs, {
+      path: gatewayPaths.signOut,
+      signIdentity: () => this.#ports.sign({ ...gatewayItself, subject }),
+      body: { sessionId: tokenId, expiresMs: Math.ceil(expiresMs) },
+      response: revokeResponseSchema,
+      timeoutMs: revocationLimits.spreadMs + responseMs,
+      signal: this.#stopping.signal,
+    });
+  }
+
+  async #follow(onAttempted: () => void): Promise<void> {
+    const { clock } = this.#ports;
+    const { signal } = this.#stopping;
+    let droppedMs = clock.monotonicMs();
+    let rereadMs = droppedMs;
+    while (!signal.aborted) {
+      await this.#catchUp();
+      onAttempted();
+      const nowMs = clock.monotonicMs();
+      if (nowMs - droppedMs >= dropEveryMs) {
+        this.#index.dropObsolete(clock.wallMs());
+        droppedMs = nowMs;
+      }
+      if (nowMs - rereadMs >= rereadEveryMs) {
+        this.#position = {};
+        rereadMs = nowMs;
+      }
+      await pause(pausesMs[this.#state], signal);
+    }
+  }
+
+  /** Reads pages up to the end of the list. Waits for new revocations only if the last attempt succeeded. */
+  async #catchUp(): Promise<void> {
+    const { bffs } = this.#source();
+    if (bffs === undefined) return this.#enter('off');
+    const waitMs = this.#state === 'following' ? revocationLimits.waitMs : 0;
+    try {
+      for (;;) {
+        const page = await callSomeBff(bffs, {
+          path: gatewayPaths.follow,
+          signIdentity: () => this.#ports.sign(gatewayItself),
+          body: { after: this.#position, waitMs },
+          response: followResponseSchema,
+          timeoutMs: waitMs + responseMs,
+          signal: this.#stopping.signal,
+        });
+        if (page === undefined) return this.#enter('unsupported');
+        this.#add(page.items);
+        this.#position = page.position;
+        if (!page.hasMore) return this.#enter('following');
+      }
+    } catch (error) {
+      if (!this.#stopping.signal.aborted) this.#fail(error);
+    }
+  }
+
+  #add(revocations: readonly Revocation[]): void {
+    const added = revocations.filter((revocation) => this.#index.add(revocation));
+    if (added.length > 0) for (const listener of this.#listeners) listener();
+  }
+
+  #enter(state: FollowState): void {
+    if (state !== this.#state) this.#ports.logger.info({ state, revocations: this.size }, 'revocations of the cluster');
+    this.#state = state;
+    this.#hasWarned = false;
+  }
+
+  #fail(error: unknown): void {
+    if (this.#state !== 'loading') this.#state = 'cut-off';
+    if (!this.#hasWarned) this.#ports.logger.warn({ err: error, state: this.#state }, 'cannot read revocations');
+    this.#hasWarned = true;
+  }
+}
