@@ -20,7 +20,7 @@ const tokens = {
       permissions: ['read:news', 'write:news', 'read:billing'],
     },
     subject: 'auth0|64f0c2',
-    scopes: ['messages:read:news/*', 'messages:write:news/*'],
+    scopes: ['messages:read:news/*', 'messages:post:news/*'],
   },
   'Microsoft Entra ID': {
     claims: {
@@ -33,7 +33,7 @@ const tokens = {
       ver: '2.0',
     },
     subject: '690222be-ff1a-4d56-abd1-7e4f7d38e474',
-    scopes: ['messages:read', 'messages:write', 'cluster:read', 'cluster:admin'],
+    scopes: ['messages:read', 'messages:post', 'cluster:read', 'cluster:admin'],
   },
   Firebase: {
     claims: {
@@ -46,7 +46,7 @@ const tokens = {
       team: 'a',
     },
     subject: 'Zx81',
-    scopes: ['messages:read:public/*', 'messages:read:team-a/*', 'messages:write:team-a/*'],
+    scopes: ['messages:read:public/*', 'messages:read:team-a/*', 'messages:post:team-a/*'],
   },
   Keycloak: {
     claims: {
@@ -58,7 +58,7 @@ const tokens = {
       scope: 'openid email profile',
     },
     subject: 'ada',
-    scopes: ['messages:read:orders/*', 'messages:write:shipments'],
+    scopes: ['messages:read:orders/*', 'messages:post:shipments'],
   },
   Okta: {
     claims: {
