@@ -20,7 +20,7 @@ const tokens = {
       permissions: ['read:news', 'write:news', 'read:billing'],
     },
     subject: 'auth0|64f0c2',
-    scopes: ['messages:read:news/*', 'messages:post:news/*'],
+    scopes: ['messages:post:news/*', 'messages:read:news/*'],
   },
   'Microsoft Entra ID': {
     claims: {
@@ -46,7 +46,7 @@ const tokens = {
       team: 'a',
     },
     subject: 'Zx81',
-    scopes: ['messages:read:public/*', 'messages:read:team-a/*', 'messages:post:team-a/*'],
+    scopes: ['messages:post:team-a/*', 'messages:read:public/*', 'messages:read:team-a/*'],
   },
   Keycloak: {
     claims: {
@@ -58,7 +58,7 @@ const tokens = {
       scope: 'openid email profile',
     },
     subject: 'ada',
-    scopes: ['messages:read:orders/*', 'messages:post:shipments'],
+    scopes: ['messages:post:shipments', 'messages:read:orders/*'],
   },
   Okta: {
     claims: {

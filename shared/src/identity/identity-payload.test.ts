@@ -14,3 +14,10 @@ test('a payload of release 0.2.0 that repeats some scopes grants all of them', (
   assert.deepEqual(decodePayload(`${start},"scp":["messages:read"]}`), payload);
   assert.deepEqual(decodePayload(`${start},"scp":[]}`), payload);
 });
+
+test('scopes that release 0.2.0 does not know are hidden from its parser, and from ours they are not', () => {
+  const poster = { ...payload, scp: [...payload.scp, 'messages:post:rooms/*', 'messages:post:news'] };
+  const text = encodePayload(poster);
+  assert.deepEqual(JSON.parse(text), payload);
+  assert.deepEqual(decodePayload(text), poster);
+});
