@@ -1,4 +1,9 @@
-import type { UpstreamConfig } from '@grapevine/shared/config/upstream-schema.ts';
+import {
+  type InstancesConfig,
+  type UpstreamConfig,
+  type UpstreamOptions,
+  upstreamOptions,
+} from '@grapevine/shared/config/upstream-schema.ts';
 import { forbiddenTarget } from '@grapevine/shared/http/forbidden-target.ts';
 import { DnsRegistry } from '@grapevine/shared/registry/dns-registry.ts';
 import { FileRegistry } from '@grapevine/shared/registry/file-registry.ts';
@@ -18,7 +23,10 @@ export interface InstanceSource {
   onChange(listener: () => void): () => void;
 }
 
-type Discovered = Exclude<UpstreamConfig, readonly string[]>;
+/** An upstream's options, with the source of its instances opened. */
+export type OpenUpstream = Omit<UpstreamOptions, 'instances'> & { readonly instances: InstanceSource };
+
+type Discovered = Exclude<InstancesConfig, readonly string[]>;
 
 /** Finds the instances of upstreams. Equal configurations share one registry. */
 export class Discovery {
@@ -33,26 +41,26 @@ export class Discovery {
   }
 
   /**
-   * Returns the instances of each upstream by name, and adds the references to `resources`. All registries are opened
+   * Returns the upstreams by name, and adds the references to `resources`. All registries are opened
    * in parallel, so that slow DNS names do not exceed the time for a reload together. Throws `CONFIG_INVALID` for a
    * file that cannot be used.
    */
   async acquireAll(
     upstreams: Readonly<Record<string, UpstreamConfig>>,
     resources: DisposableStack,
-  ): Promise<ReadonlyMap<string, InstanceSource>> {
+  ): Promise<ReadonlyMap<string, OpenUpstream>> {
     const pending = Object.entries(upstreams).map(async ([name, upstream]) => {
-      const { value } = resources.use(await this.#acquire(upstream));
-      return [name, value] as const;
+      const options = upstreamOptions(upstream);
+      const { value: instances } = resources.use(await this.#acquire(options.instances));
+      return [name, { ...options, instances }] as const;
     });
     // Waits for all of them, even if one fails: otherwise, later references would never be released.
     await Promise.allSettled(pending);
     return new Map(await Promise.all(pending));
   }
 
-  async #acquire(upstream: UpstreamConfig): Promise<Reference<InstanceSource>> {
-    if (Array.isArray(upstream)) return { value: staticSource(upstream), [Symbol.dispose]: () => {} };
-    const config = upstream as Discovered;
+  async #acquire(config: InstancesConfig): Promise<Reference<InstanceSource>> {
+    if (Array.isArray(config)) return { value: staticSource(config), [Symbol.dispose]: () => {} };
     const reference = this.#registries.acquire(JSON.stringify(config), () => discover(config, this.#logger));
     try {
       return { value: await reference.value, [Symbol.dispose]: () => reference[Symbol.dispose]() };

@@ -2,12 +2,14 @@ import { timeLeftHeader } from '@grapevine/shared/contracts/headers.ts';
 import type { HttpRequestOptions } from '@grapevine/shared/http-client/exchange.ts';
 import { Attempt, type AttemptedRequest, type AttemptOwner } from './attempt.ts';
 import { StreamedBody } from './request-body.ts';
+import type { Affinity } from './sticky.ts';
 import type { Engine } from './upstream.ts';
 import type { UpstreamResponse } from './upstream-response.ts';
 
 /** An instance that got the request. */
 export interface TriedInstance {
   readonly url: string;
+  readonly id: string;
 }
 
 export interface ExchangeOptions extends AttemptedRequest {
@@ -21,6 +23,8 @@ export interface ExchangeOptions extends AttemptedRequest {
   readonly idleTimeoutMs: number;
   /** Milliseconds without a response after which a second attempt starts at another instance; never when undefined. */
   readonly hedgeAfterMs: number | undefined;
+  /** What ties the request to one instance, if anything does. */
+  readonly affinity: Affinity | undefined;
 }
 
 /** A client's request to an upstream, with all its attempts. */

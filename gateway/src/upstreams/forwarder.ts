@@ -6,6 +6,7 @@ import { withSeparateLines } from '../rpc/metadata.ts';
 import { callTimeoutMs, hasRpcMessages } from '../rpc/rpc-protocol.ts';
 import { Exchange, type ExchangeOptions } from './exchange.ts';
 import { forwardedHeaders } from './forwarded-headers.ts';
+import { affinityOf, withInstanceCookie } from './sticky.ts';
 import type { UpstreamPool } from './upstream-pool.ts';
 import type { UpstreamResponse } from './upstream-response.ts';
 
@@ -65,6 +66,7 @@ export class Forwarder {
     const callMs = isRpc ? (clientMs ?? longestCallMs) : undefined;
     const { timeoutMs, deadlineMs } = route.config;
     const ownMs = Math.min(timeoutMs ?? Infinity, deadlineMs ?? Infinity);
+    const group = this.#upstreams.group(route.upstream);
     const exchange = new Exchange({
       engine: route.engine,
       method,
@@ -78,13 +80,19 @@ export class Forwarder {
       idleTimeoutMs: timeoutMs ?? callMs ?? this.#times.upstreamTimeoutMs,
       deadlineMs:
         this.#clock.monotonicMs() + Math.min(callMs ?? Infinity, deadlineMs ?? callMs ?? this.#times.deadlineMs),
-      hedgeAfterMs: route.config.hedgeAfterMs,
+      hedgeAfterMs: group.sticky === undefined ? route.config.hedgeAfterMs : undefined,
+      affinity: affinityOf(request, group),
       hasClientDeadline: clientMs !== undefined && clientMs <= ownMs,
       isCall,
       isLongPoll: route.config.longPoll,
       onInterim,
     });
-    return { exchange, response: this.#upstreams.group(route.upstream).send(exchange) };
+    const response = group.send(exchange);
+    if (group.sticky !== 'cookie') return { exchange, response };
+    return {
+      exchange,
+      response: response.then((one) => withInstanceCookie(one, exchange, group.name, context.scheme)),
+    };
   }
 }
 

@@ -5,6 +5,7 @@ import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { Release } from '@grapevine/shared/process/release.ts';
 import { z } from 'zod';
 import { Attempt, type AttemptedRequest } from './attempt.ts';
+import { grpcHealthRequest, isServing } from './grpc-health.ts';
 import { IdleTimeouts } from './idle-timeouts.ts';
 import type { UpstreamInstance } from './upstream-instance.ts';
 import type { UpstreamResponse } from './upstream-response.ts';
@@ -18,8 +19,10 @@ const probeRequest: AttemptedRequest = {
   onInterim: () => {},
 };
 
+/** What a check asks for: a path, or the status of a service by gRPC. */
+export type Probe = { readonly path: string } | { readonly grpc: string };
+
 export interface HealthCheckOptions {
-  readonly path: string;
   readonly intervalMs: number;
   readonly timeoutMs: number;
   /** Consecutive failed checks after which an instance is unhealthy. */
@@ -50,6 +53,7 @@ const hungAfter = 3;
 /** Regularly checks the health of an instance, whether or not it gets requests. */
 export class HealthCheck {
   readonly #instance: UpstreamInstance;
+  readonly #target: Probe;
   readonly #options: HealthCheckOptions;
   readonly #ports: HealthCheckPorts;
   readonly #idleTimeouts = new IdleTimeouts();
@@ -59,8 +63,9 @@ export class HealthCheck {
   /** Consecutive checks that timed out, while the HTTP/2 connections stayed at this number of bytes. */
   #silence = { checks: 0, bytesRead: 0 };
 
-  constructor(instance: UpstreamInstance, options: HealthCheckOptions, ports: HealthCheckPorts) {
+  constructor(instance: UpstreamInstance, target: Probe, options: HealthCheckOptions, ports: HealthCheckPorts) {
     this.#instance = instance;
+    this.#target = target;
     this.#options = options;
     this.#ports = ports;
     this.#schedule(firstCheckShare);
@@ -88,7 +93,8 @@ export class HealthCheck {
   }
 
   async #probe(): Promise<'passed' | 'failed' | 'timeout'> {
-    const { path, timeoutMs } = this.#options;
+    const target = this.#target;
+    const { timeoutMs } = this.#options;
     const owner = {
       idleTimeouts: this.#idleTimeouts,
       host: this.#instance.host,
@@ -98,9 +104,17 @@ export class HealthCheck {
     const attempt = new Attempt(owner, probeRequest, timeoutMs);
     this.#attempt = attempt;
     const headers = ['user-agent', 'grapevine-gateway', identityHeader, this.#ports.signIdentity()];
-    attempt.outgoing = this.#instance.probe({ method: 'GET', path, headers, body: undefined, upgrade: false }, attempt);
+    const request =
+      'grpc' in target
+        ? grpcHealthRequest(target.grpc, headers)
+        : { method: 'GET', path: target.path, headers, body: undefined, upgrade: false };
+    attempt.outgoing = this.#instance.probe(request, attempt);
     try {
       const response = await attempt.response;
+      if ('grpc' in target) {
+        this.#instance.distrust = undefined;
+        return (await isServing(response, timeoutMs)) ? 'passed' : 'failed';
+      }
       if ('cancel' in response.body) response.body.cancel();
       this.#instance.distrust = response.status < 500 ? undefined : distrustIn(response);
       if (response.status < 400) this.#instance.release = releaseIn(response);

@@ -24,7 +24,7 @@ export function byPriority<Instance>(
 }
 
 /** Used instead of a weight of 0, which means "a very small chance of being selected". */
-const smallestWeight = 0.01;
+export const smallestWeight = 0.01;
 
 /** Returns a random instance by weight; undefined when all weights are equal, so that load and latency can decide. */
 export function chooseByWeight<Instance>(

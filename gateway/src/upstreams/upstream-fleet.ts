@@ -1,12 +1,13 @@
 import type { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { RefCountedMap, type Reference } from '../reload/ref-counted.ts';
-import { HealthCheck, type HealthCheckOptions, type HealthCheckPorts } from './health-check.ts';
+import { HealthCheck, type HealthCheckOptions, type HealthCheckPorts, type Probe } from './health-check.ts';
 import { IdleTimeouts } from './idle-timeouts.ts';
 import { type InstanceOptions, UpstreamInstance } from './upstream-instance.ts';
 
 export interface FleetOptions extends InstanceOptions {
   readonly healthCheck: HealthCheckOptions;
+  readonly probe: Probe | 'none';
 }
 
 /** Certificates for connections to some upstreams, by their names. */
@@ -22,7 +23,7 @@ export interface FleetPorts extends HealthCheckPorts {
 
 interface Member {
   readonly instance: UpstreamInstance;
-  readonly check: HealthCheck;
+  readonly check: HealthCheck | undefined;
 }
 
 /**
@@ -35,7 +36,7 @@ export class UpstreamFleet {
   readonly #checkPorts: HealthCheckPorts;
   readonly #idleTimeouts = new IdleTimeouts();
   /** The checks of a retired instance continue, because it may hang with open calls. */
-  readonly #members = new RefCountedMap<Member>(({ instance, check }) => instance.retire(() => check.stop()));
+  readonly #members = new RefCountedMap<Member>(({ instance, check }) => instance.retire(() => check?.stop()));
 
   constructor({ clock, tls, ...checkPorts }: FleetPorts) {
     this.#clock = clock;
@@ -57,7 +58,7 @@ export class UpstreamFleet {
   /** Closes all connections, including those in use. */
   close(): void {
     for (const { instance, check } of this.#members.values()) {
-      check.stop();
+      check?.stop();
       instance.close();
     }
   }
@@ -65,6 +66,8 @@ export class UpstreamFleet {
   #open(upstream: string, url: string, options: FleetOptions): Member {
     const tls = this.#tls?.upstreams.includes(upstream) === true ? this.#tls.certificates : undefined;
     const instance = new UpstreamInstance(url, options, { clock: this.#clock, idleTimeouts: this.#idleTimeouts, tls });
-    return { instance, check: new HealthCheck(instance, options.healthCheck, this.#checkPorts) };
+    const { probe, healthCheck } = options;
+    const check = probe === 'none' ? undefined : new HealthCheck(instance, probe, healthCheck, this.#checkPorts);
+    return { instance, check };
   }
 }

@@ -3,12 +3,13 @@ import type { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import { backoffMs } from '@grapevine/shared/resilience/backoff.ts';
-import type { Exchange, TriedInstance } from './exchange.ts';
+import type { Exchange } from './exchange.ts';
 import { ClientDisconnected, RequestNotSent } from './failures.ts';
 import { byPriority, chooseByWeight, type Rank, unranked } from './ranked-choice.ts';
 import { StreamedBody } from './request-body.ts';
 import { RetryBudget } from './retry-budget.ts';
 import { isIdempotent, type RetryTarget, retryTargetAfter } from './retry-policy.ts';
+import { instanceFor, type Sticky } from './sticky.ts';
 import type { UpstreamInstance } from './upstream-instance.ts';
 import type { UpstreamResponse } from './upstream-response.ts';
 
@@ -43,6 +44,7 @@ const maxUnhealthyShare = 0.5;
 /** The instances of one upstream. Selects an instance for each request, and another one for each retry. */
 export class UpstreamGroup {
   readonly name: string;
+  readonly sticky: Sticky | undefined;
   #instances: readonly UpstreamInstance[] = [];
   /** Instances by priority, the lowest first. */
   #levels: readonly (readonly UpstreamInstance[])[] = [];
@@ -54,8 +56,9 @@ export class UpstreamGroup {
   readonly counts = { retries: 0, hedges: 0, withheld: 0 } satisfies RetryCounts;
 
   /** `breakerResetMs`: how long a breaker stays open, for the `Retry-After` of responses. */
-  constructor(name: string, retry: RetryOptions, breakerResetMs: number, ports: GroupPorts) {
+  constructor(name: string, retry: RetryOptions, breakerResetMs: number, ports: GroupPorts, sticky?: Sticky) {
     this.name = name;
+    this.sticky = sticky;
     this.#retry = retry;
     this.#breakerResetMs = breakerResetMs;
     this.#ports = ports;
@@ -100,7 +103,7 @@ export class UpstreamGroup {
 
   /** Throws, or rejects, like `UpstreamInstance.send`. */
   #attempt(exchange: Exchange): Promise<UpstreamResponse> {
-    const instance = this.#pick(exchange.tried);
+    const instance = this.#pick(exchange);
     const { hedgeAfterMs } = exchange.options;
     return hedgeAfterMs === undefined ? instance.send(exchange) : this.#hedged(exchange, instance, hedgeAfterMs);
   }
@@ -108,7 +111,7 @@ export class UpstreamGroup {
   #retryTarget(exchange: Exchange, outcome: { readonly status: number } | { readonly error: unknown }): RetryTarget {
     if (exchange.cancelled || exchange.tried.length >= this.#retry.attempts) return 'none';
     const retryTarget = retryTargetAfter(outcome, exchange.options);
-    const others = this.#candidates(exchange.tried).length > 0;
+    const others = this.#candidates(exchange).length > 0;
     if (retryTarget === 'none' || (retryTarget === 'other-instance' && !others)) return 'none';
     const nowMs = this.#ports.clock.monotonicMs();
     if (nowMs >= exchange.options.deadlineMs) return 'none';
@@ -157,10 +160,13 @@ export class UpstreamGroup {
 
   /**
    * Returns the instance for the next attempt: the better of two random candidates by load and latency ("the power of
-   * two choices"). If weights differ, only they decide.
+   * two choices"). If weights differ, only they decide. A sticky request gets its own instance, however busy.
    */
-  #pick(tried: readonly TriedInstance[]): UpstreamInstance {
-    const untried = this.#candidates(tried);
+  #pick(exchange: Exchange): UpstreamInstance {
+    const own = this.#stickyInstance(exchange);
+    if (own?.hasCapacity === false) throw overloaded();
+    if (own !== undefined) return own;
+    const untried = this.#candidates(exchange);
     const candidates = untried.length > 0 ? untried : this.#preferred(this.instances);
     const [only] = candidates;
     if (only !== undefined && candidates.length === 1) return only;
@@ -170,6 +176,15 @@ export class UpstreamGroup {
     if (first !== undefined && second !== undefined) return second.cost < first.cost ? second : first;
     for (const instance of this.instances) instance.countRefusal();
     throw this.#unavailableError();
+  }
+
+  /** Returns the instance to which the request is tied, among those that have not failed. */
+  #stickyInstance({ options: { affinity } }: Exchange): UpstreamInstance | undefined {
+    if (affinity === undefined) return undefined;
+    // Unlike balancing, this ignores checks only if all fail: otherwise a second failure would send clients back to the first.
+    const reachable = this.instances.filter(({ host, isBroken }) => !host.away && !isBroken);
+    const healthy = reachable.filter((instance) => instance.healthy && !instance.ejected);
+    return instanceFor(affinity, healthy.length > 0 ? healthy : reachable, this.#rankOf);
   }
 
   /** Returns the error for a request that no instance accepts. */
@@ -186,9 +201,13 @@ export class UpstreamGroup {
 
   /**
    * Returns the untried instances: healthy ones first, then ejected ones. After a failed attempt it also returns those
-   * with open breakers, because they may have recovered and the client would otherwise get an error.
+   * with open breakers, because they may have recovered and the client would otherwise get an error. A sticky request has only its
+   * own instance.
    */
-  #candidates(tried: readonly TriedInstance[]): readonly UpstreamInstance[] {
+  #candidates(exchange: Exchange): readonly UpstreamInstance[] {
+    const { tried } = exchange;
+    const own = this.#stickyInstance(exchange);
+    if (own !== undefined) return tried.includes(own) ? [] : [own];
     const untried = this.instances.filter((instance) => !tried.includes(instance));
     const preferred = this.#preferred(untried);
     if (preferred.length > 0) return preferred;

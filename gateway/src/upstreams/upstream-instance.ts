@@ -24,6 +24,7 @@ import { Http2Upstream } from './http2-upstream.ts';
 import type { IdleTimeouts } from './idle-timeouts.ts';
 import { Latency } from './latency.ts';
 import { ProxyUpstream } from './proxy-upstream.ts';
+import { instanceId } from './sticky.ts';
 import type { Engine, Upstream } from './upstream.ts';
 import type { UpstreamResponse } from './upstream-response.ts';
 
@@ -72,6 +73,8 @@ export interface InstanceStatus {
 /** One process of an upstream, with its connections, breaker, load and health. */
 export class UpstreamInstance implements AttemptOwner {
   readonly url: string;
+  /** Its name in cookies. */
+  readonly id: string;
   /** Whether its host can be reached. */
   readonly host: HostWatch;
   readonly idleTimeouts: IdleTimeouts;
@@ -97,6 +100,7 @@ export class UpstreamInstance implements AttemptOwner {
 
   constructor(url: string, options: InstanceOptions, { clock, idleTimeouts, tls }: InstancePorts) {
     this.url = url;
+    this.id = instanceId(url);
     this.host = new HostWatch(url, { lookup: guardedLookup, onBack: () => this.#resetFailures() });
     this.#options = options;
     this.#clock = clock;
@@ -132,6 +136,11 @@ export class UpstreamInstance implements AttemptOwner {
   /** Whether the breaker would admit a request now. A half-open breaker admits one and waits for its result. */
   get acceptsRequests(): boolean {
     return this.hasCapacity && this.#breaker.admits;
+  }
+
+  /** Whether its breaker rejects requests. */
+  get isBroken(): boolean {
+    return !this.#breaker.admits;
   }
 
   get ejected(): boolean {

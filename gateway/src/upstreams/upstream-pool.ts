@@ -1,11 +1,14 @@
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
-import type { InstanceSource } from './discovery.ts';
+import type { InstanceSource, OpenUpstream } from './discovery.ts';
+import type { HealthCheckOptions } from './health-check.ts';
 import type { FleetOptions, UpstreamFleet } from './upstream-fleet.ts';
 import { type RetryCounts, type RetryOptions, UpstreamGroup } from './upstream-group.ts';
 import type { InstanceStatus } from './upstream-instance.ts';
 
-export interface PoolOptions extends Omit<FleetOptions, 'speaksHttp2'> {
+export interface PoolOptions extends Omit<FleetOptions, 'speaksHttp2' | 'probe'> {
+  /** `path` is for upstreams without a health check of their own. */
+  readonly healthCheck: HealthCheckOptions & { readonly path: string };
   readonly retry: RetryOptions;
   /** Names of the upstreams that get requests by HTTP/2. */
   readonly http2Upstreams: readonly string[];
@@ -23,28 +26,24 @@ export class UpstreamPool implements Disposable {
   readonly #resources = new DisposableStack();
 
   constructor(
-    sources: ReadonlyMap<string, InstanceSource>,
-    options: PoolOptions,
+    upstreams: ReadonlyMap<string, OpenUpstream>,
+    { retry, http2Upstreams, ...common }: PoolOptions,
     fleet: UpstreamFleet,
     ports: { readonly clock: Clock; readonly random: Random },
   ) {
     this.#groups = new Map(
-      [...sources].map(([name, source]) => {
-        const group = new UpstreamGroup(name, options.retry, options.breaker.resetMs, ports);
-        this.#trackSource(source, group, options, fleet);
+      [...upstreams].map(([name, { instances, healthCheck, sticky }]) => {
+        const probe = healthCheck ?? { path: common.healthCheck.path };
+        const group = new UpstreamGroup(name, retry, common.breaker.resetMs, ports, sticky);
+        const speaksHttp2 = http2Upstreams.includes(name) || (probe !== 'none' && 'grpc' in probe);
+        this.#trackSource(instances, group, { ...common, probe, speaksHttp2 }, fleet);
         return [name, group];
       }),
     );
   }
 
   /** Uses new instances immediately. Removed ones get no new requests and finish the open ones. */
-  #trackSource(
-    source: InstanceSource,
-    group: UpstreamGroup,
-    { retry: _retry, http2Upstreams, ...others }: PoolOptions,
-    fleet: UpstreamFleet,
-  ): void {
-    const options = { ...others, speaksHttp2: http2Upstreams.includes(group.name) };
+  #trackSource(source: InstanceSource, group: UpstreamGroup, options: FleetOptions, fleet: UpstreamFleet): void {
     let acquired = new DisposableStack();
     const update = (): void => {
       const previous = acquired;

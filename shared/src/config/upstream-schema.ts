@@ -14,7 +14,7 @@ const upstreamUrl = baseUrl
 const scheme = z.enum(['http', 'https']).default('http').describe('Protocol for requests to the discovered instances.');
 
 /** The instances of an upstream: a fixed list, or a source for service discovery. */
-export const upstream = z.union([
+const instances = z.union([
   z.array(upstreamUrl).min(1).max(64),
   z.discriminatedUnion('kind', [
     z.strictObject({
@@ -34,7 +34,50 @@ export const upstream = z.union([
     }),
   ]),
 ]);
+export type InstancesConfig = z.output<typeof instances>;
+
+export const healthCheckPath = z
+  .string()
+  .regex(/^\/[\x21-\x7e]*$/)
+  .max(512);
+
+const healthCheck = z.union([
+  z.literal('none'),
+  z.strictObject({ path: healthCheckPath.describe('Path to GET; any status below 400 means healthy.') }),
+  z.strictObject({
+    grpc: z
+      .string()
+      // A longer name would need a second byte for its length in the request.
+      .regex(/^[\w./-]{0,127}$/, "expected the name of a service, or '' for the whole server")
+      .describe("Service to ask grpc.health.v1.Health about; '' for the whole server."),
+  }),
+]);
+
+const upstreamWithOptions = z.strictObject({
+  instances: instances.describe('A list of URLs, or a source for service discovery.'),
+  healthCheck: healthCheck
+    .optional()
+    .describe('How instances are checked: {path: …}, {grpc: SERVICE} or none. Default: gateway.healthCheck.path.'),
+  sticky: z
+    .enum(['cookie', 'principal'])
+    .optional()
+    .describe(
+      'Keeps a client with one instance while that works: by a cookie that the gateway sets, or by its principal (on public routes, its address). Default: each request is balanced.',
+    ),
+});
+export type UpstreamOptions = z.output<typeof upstreamWithOptions>;
+
+/** An upstream: its instances alone, or with options. */
+export const upstream = z.union([...instances.options, upstreamWithOptions], {
+  error:
+    'expected a list of URLs, {kind: dns or file, …}, or {instances: one of these, healthCheck: none, {path} or {grpc}, sticky: cookie or principal}',
+});
 export type UpstreamConfig = z.output<typeof upstream>;
+
+/** Returns an upstream in the form with options. */
+export function upstreamOptions(config: UpstreamConfig): UpstreamOptions {
+  return 'instances' in config ? config : { instances: config };
+}
 
 /** Mutual TLS with the BFFs, whose certificates come from the operator's own authority. */
 export const upstreamTls = z
