@@ -222,22 +222,20 @@ test('publishes with the same idempotency key go to the same node from every cli
     ids.push(await publish(client, i));
     assert.equal(await publish(other, i), ids[i]);
   }
-  assert.deepEqual(
-    cluster.nodes.map(({ replica }) => replica.count() > 0),
-    [true, true, true],
-  );
-  await cluster.nodes[1]?.stop();
+  const writers = cluster.nodes.filter(({ replica }) => replica.count() > 0);
+  assert.equal(writers.length, 1);
+  await writers[0]?.stop();
   for (const i of keys) assert.equal(await publish(client, i), await publish(other, i));
   await other.stop();
 });
 
-test('publishes of one author at the same moment share one request, with idempotency keys as without', async () => {
+test('publishes of several authors at the same moment share one request, with idempotency keys as without', async () => {
   for (const hasKeys of [false, true]) {
     await using under = await startClient();
     const { client, cluster } = under;
     const draft = (i: number) => ({ topic: 't', body: 'x', ...(hasKeys && { idempotencyKey: `key ${i}` }) });
     await client.requireReachable();
-    await Promise.all(Array.from({ length: 30 }, (_, i) => client.publish(ada, { messages: [draft(i)] })));
+    await Promise.all(Array.from({ length: 30 }, (_, i) => client.publish(author(i), { messages: [draft(i)] })));
     const posts = cluster.nodes.flatMap(({ requests }) => requests.filter(({ method }) => method === 'POST'));
     assert.equal(posts.length, 1);
   }
@@ -439,7 +437,7 @@ test('a publish with an unknown outcome is retried only with idempotency keys', 
   assert.equal(unknown, 1, 'the breaking node was tried');
   const before = breaking.asked.length;
   for (let i = 0; breaking.asked.length === before && i < 200; i++) {
-    await client.publish(author(i), { messages: [{ ...draft, idempotencyKey: 'k' }] });
+    await client.publish(author(i), { messages: [{ ...draft, idempotencyKey: 'k' }] }, `affinity ${i}`);
     await new Promise((resolve) => setTimeout(resolve, 5));
   }
   assert.ok(breaking.asked.length > before, 'the breaking node was tried with a key');

@@ -134,7 +134,7 @@ export class ClusterClient implements Stoppable {
    * One node accepts all messages, in order, or none; others may receive them in parts. Retries at another node only if the first one
    * certainly did not store them, or if every message has an idempotency key.
    *
-   * All publishes of an author that have keys go to the same node while it is available, from every BFF. They can then share requests, and
+   * All publishes that have keys go to the same node while it is available, from every BFF. They can then share requests and segments, and
    * two nodes rarely accept the same key at the same time. With `affinity`, all requests with the same text go to one node.
    *
    * With `requireAcks`, throws `TOO_FEW_COPIES` instead of returning an outcome that is not acknowledged. The messages are stored then, so each
@@ -150,7 +150,7 @@ export class ClusterClient implements Stoppable {
       throw new GrapevineError('INVALID_ARGUMENT', message);
     }
     const hasKeys = request.messages.some(({ idempotencyKey }) => idempotencyKey !== undefined);
-    const preferred = affinity ?? (hasKeys ? caller.identity.subject : undefined);
+    const preferred = affinity ?? (hasKeys ? 'keys' : undefined);
     const { acks = 1, timeoutMs } = request;
     // A batch takes as long as its slowest publish, and one that repeats a key may have to wait for the first one.
     const group = `${acks} ${acks > 1 ? timeoutMs : ''} ${hasKeys}`;

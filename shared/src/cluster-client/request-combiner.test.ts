@@ -169,6 +169,24 @@ test('a node that does not respond delays later publishes only briefly', async (
   await Promise.all(responses);
 });
 
+test('a large request holds back the next one for a millisecond per publish, up to 25, unless the next one is full', async () => {
+  for (const [first, next, waitMs] of [
+    [15, 1, 15],
+    [100, 1, 25],
+    [100, 300, 5],
+  ] as const) {
+    const { queue, sent, clock } = openQueue();
+    const responses = Array.from({ length: first }, () => queue.request(publishOf('ann')));
+    await nth(sent, 0);
+    responses.push(...Array.from({ length: next }, () => queue.request(publishOf('bob'))));
+    while (sent.length === 1 && clock.monotonicMs() < 1_000) clock.advance(1);
+    assert.equal(clock.monotonicMs(), waitMs);
+    clock.advance(25);
+    for (const { request, respond } of sent) respond(respondTo(request));
+    await Promise.all(responses);
+  }
+});
+
 test('a failed request fails all of its publishes, and an error of the whole request is the response to each', async () => {
   const { queue, sent } = openQueue();
   const failed = [queue.request(publishOf('ann')), queue.request(publishOf('bob'))];

@@ -14,6 +14,11 @@ import { NodeFailure } from './node-failure.ts';
  * waits for distant nodes must not delay the next.
  */
 const maxWaitMs = 5;
+/**
+ * A large request holds back the next one for a millisecond per publish in it, and for this many at most. A busy node needs longer than
+ * `maxWaitMs`, and more requests would only make it busier.
+ */
+const maxBusyMs = 25;
 /** Milliseconds after which a request counts as slow. On a busy machine, requests often take tens of milliseconds. */
 const slowMs = 50;
 /**
@@ -65,11 +70,13 @@ export class RequestCombiner {
   readonly #clock: Clock;
   readonly #combination: Combination;
   #waiting: Waiting[] = [];
-  /** Start times of the requests in progress, oldest first. */
-  readonly #underWay = new Set<{ readonly startedMs: number }>();
+  /** The requests in progress, oldest first, and how many each combines. */
+  readonly #underWay = new Set<{ readonly startedMs: number; readonly size: number }>();
   /** How many were combined in the request that ended last, and when it ended. */
   #lastSize = 1;
   #lastEndMs = Number.NEGATIVE_INFINITY;
+  /** Whether the first of the waiting requests has waited for `maxWaitMs`. */
+  #isOverdue = false;
   #timer: Timer | undefined;
   #immediate: NodeJS.Immediate | undefined;
 
@@ -113,7 +120,22 @@ export class RequestCombiner {
 
   #sendSoon(): void {
     if (this.#isGroupComplete) this.#immediate ??= setImmediate(() => this.#sendWaiting());
-    else this.#timer ??= this.#clock.setTimer(() => this.#sendWaiting(), maxWaitMs);
+    else this.#timer ??= this.#clock.setTimer(() => this.#sendUnlessBusy(), maxWaitMs);
+  }
+
+  #sendUnlessBusy(): void {
+    this.#timer = undefined;
+    this.#isOverdue = true;
+    if (this.#isBusy) this.#sendSoon();
+    else this.#sendWaiting();
+  }
+
+  /** Whether a large request is in progress for which the next one, which still has room, should wait longer. */
+  get #isBusy(): boolean {
+    const [oldest] = this.#underWay;
+    if (oldest === undefined || !this.#combination.waitsForGroup || this.#fitting() < this.#waiting.length)
+      return false;
+    return this.#clock.monotonicMs() - oldest.startedMs < Math.min(oldest.size, maxBusyMs);
   }
 
   /**
@@ -122,7 +144,7 @@ export class RequestCombiner {
    */
   get #isGroupComplete(): boolean {
     if (this.#underWay.size > 0) return false;
-    if (!this.#combination.waitsForGroup) return true;
+    if (!this.#combination.waitsForGroup || this.#isOverdue) return true;
     return this.#waiting.length >= this.#lastSize || this.#clock.monotonicMs() - this.#lastEndMs >= maxWaitMs;
   }
 
@@ -130,10 +152,11 @@ export class RequestCombiner {
     this.#timer?.close();
     this.#timer = undefined;
     this.#immediate = undefined;
+    this.#isOverdue = false;
     if (this.#waiting.length === 0) return;
-    const request = { startedMs: this.#clock.monotonicMs() };
+    const next = this.#waiting.splice(0, this.#fitting());
+    const request = { startedMs: this.#clock.monotonicMs(), size: next.length };
     this.#underWay.add(request);
-    const next = this.#take();
     void this.#deliver(next).then(() => {
       this.#underWay.delete(request);
       this.#lastSize = next.length;
@@ -144,14 +167,14 @@ export class RequestCombiner {
     if (this.#waiting.length > 0) this.#sendSoon();
   }
 
-  /** Removes and returns the requests that are sent next. */
-  #take(): Waiting[] {
+  /** Returns how many of the waiting requests fit into one. */
+  #fitting(): number {
     let length = 0;
     const tooMany = this.#waiting.findIndex(({ request }, i) => {
       length += lengthInBatch(request);
       return i > 0 && (i === this.#combination.maxItems || length > maxLength);
     });
-    return this.#waiting.splice(0, tooMany === -1 ? this.#waiting.length : tooMany);
+    return tooMany === -1 ? this.#waiting.length : tooMany;
   }
 
   /** Never rejects. */
