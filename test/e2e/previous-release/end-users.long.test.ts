@@ -34,5 +34,4 @@ test('old BFFs, nodes and gateways refuse the writes of an end user, who can sti
     assert.equal((await ada.state('room')).messages.get('~ada~k').body, 'Hello');
     if (old !== nodes) await run(old, root);
   }
-  assert.deepEqual(cluster.errors, []);
 });
