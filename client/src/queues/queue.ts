@@ -132,7 +132,7 @@ export class Queue {
     const stop = new AbortController();
     const cancels = signals.map((one) => whenAborted(one, () => stop.abort()));
     try {
-      await new Worker(this.#api, this.#group, handlers, stop).run(concurrency);
+      await new Worker(this.#api, this.#group, handlers, concurrency, stop).run();
     } finally {
       for (const cancel of cancels) cancel();
     }

@@ -13,7 +13,7 @@ export interface Settlement {
 export interface Settler {
   /** Resolves when the jobs that end together with the last one have ended. */
   readonly others: () => Promise<void>;
-  /** Whether the worker holds more jobs than it runs at once, so that it gets jobs although it has not settled earlier ones. */
+  /** Whether the worker gets jobs although it has not settled earlier ones. */
   readonly isAhead: () => boolean;
   /** A call has ended, in whatever way. */
   readonly onSent: (settlements: readonly Settlement[]) => void;
@@ -22,15 +22,18 @@ export interface Settler {
 
 /** Retries of a settlement end after this time, in milliseconds: another worker then has the job. */
 const settleForMs = 60_000;
-/** How long the settlements of a worker that is ahead wait for more, in milliseconds. Each call costs a signature, and a flush on every node. */
-const gatherMs = 10;
+/** Longest wait of settlements for more, in milliseconds. Their jobs are delivered again if the worker crashes meanwhile. */
+const maxGatherMs = 50;
 
-/** Sends the settlements of a worker, one call at a time. Those that are made meanwhile share the next call. */
+/**
+ * Sends the settlements of a worker, one call at a time. Those that are made meanwhile share the next call. A call costs a signature, and a flush on
+ * every node, so a worker that is ahead pauses after a call for as long as that took.
+ */
 export class Settlements {
   readonly #api: Api;
   readonly #group: string;
   readonly #worker: Settler;
-  readonly #unsent: { readonly settlement: Settlement; readonly hasKey: boolean }[] = [];
+  readonly #unsent: Settlement[] = [];
   #sending: Promise<void> | undefined;
   #isRateLimited = false;
 
@@ -45,24 +48,22 @@ export class Settlements {
     return this.#isRateLimited;
   }
 
-  /** `hasKey`: whether the job has a key. In an ordered group, the next job of that key waits for this settlement. */
-  add(settlement: Settlement, hasKey: boolean): void {
-    this.#unsent.push({ settlement, hasKey });
+  add(settlement: Settlement): void {
+    this.#unsent.push(settlement);
     this.#sending ??= this.#sendAll();
   }
 
   async #sendAll(): Promise<void> {
     await this.#worker.others();
     while (this.#unsent.length > 0) {
-      if (this.#isWorthGathering) await new Promise((resolve) => setTimeout(resolve, gatherMs));
-      await this.#send(this.#unsent.splice(0, jobsPerCall).map(({ settlement }) => settlement));
+      const settlements = this.#unsent.splice(0, jobsPerCall);
+      const startMs = Date.now();
+      await this.#send(settlements);
+      const gathers = this.#worker.isAhead() && this.#unsent.length < jobsPerCall / 2;
+      this.#worker.onSent(settlements);
+      if (gathers) await new Promise((resolve) => setTimeout(resolve, Math.min(Date.now() - startMs, maxGatherMs)));
     }
     this.#sending = undefined;
-  }
-
-  get #isWorthGathering(): boolean {
-    const unsent = this.#unsent;
-    return this.#worker.isAhead() && unsent.length < jobsPerCall / 2 && !unsent.some(({ hasKey }) => hasKey);
   }
 
   async #send(settlements: readonly Settlement[]): Promise<void> {
@@ -76,6 +77,5 @@ export class Settlements {
       if (!(error instanceof GrapevineError && error.retryable)) this.#worker.onError(error);
     }
     this.#isRateLimited = false;
-    this.#worker.onSent(settlements);
   }
 }

@@ -17,7 +17,7 @@ const jobOf = (receipt) => ({ message, receipt, fencingToken: '1', attempt: 1, l
 const stalls = undefined;
 
 /** Starts a worker. `respond` gets the method and how often it was called. */
-function workerWith(t, respond, handle, token = 'token') {
+function workerWith(t, respond, handle, token = 'token', concurrency = 1) {
   t.mock.timers.enable({ apis: ['setTimeout', 'Date'] });
   const calls = { Lease: 0, Extend: 0, Settle: 0 };
   const fetch = (url, { signal }) => {
@@ -42,7 +42,7 @@ function workerWith(t, respond, handle, token = 'token') {
       if (left > 0) t.mock.timers.tick(500);
     }
   };
-  return { client, calls, errors, pass, working: client.queue('jobs').work(handle, { onLeaseLost }), lost };
+  return { client, calls, errors, pass, working: client.queue('jobs').work(handle, { onLeaseLost, concurrency }), lost };
 }
 
 /** A worker with a job that never ends. */
@@ -185,31 +185,33 @@ test('a worker stops leasing when its settlements are a whole call behind', asyn
   assert.equal(calls.Lease, 101);
 });
 
-/** Returns how many `Settle` calls a worker has sent 0 and 10 ms after the first ended. It gets one job at a time, and `jobs` of them meanwhile. */
-async function settlesAfter(t, jobs, key) {
+/** Returns how many `Settle` calls a worker has sent 0 and 10 ms after the first, which takes 10 ms. It gets two jobs, one after the other. */
+async function settlesAfter(t, { key = '', concurrency = 1 }) {
   const first = Promise.withResolvers();
   const respond = (method, call) => {
     if (method === 'Settle') return call === 1 ? first.promise : {};
-    return call > 1 + jobs ? stalls : { jobs: [{ ...jobOf(String(call)), message: { ...message, key } }] };
+    return call > 2 ? stalls : { jobs: [{ ...jobOf(String(call)), message: { ...message, key } }] };
   };
-  const { calls, pass } = workerWith(t, respond, () => undefined);
-  while (calls.Lease <= 1 + jobs) await pass(0);
-  first.resolve({});
-  await pass(0);
-  const atOnce = calls.Settle;
-  t.mock.timers.tick(10);
-  await pass(0);
-  return [atOnce, calls.Settle];
+  const { calls, pass } = workerWith(t, respond, () => undefined, 'token', concurrency);
+  while (calls.Lease <= 2) await pass(0);
+  const settles = [];
+  for (let i = 0; i < 2; i++) {
+    t.mock.timers.tick(10);
+    first.resolve({});
+    await pass(0);
+    settles.push(calls.Settle);
+  }
+  return settles;
 }
 
 test('settlements wait briefly for more if the worker gets jobs without them', async (t) => {
-  assert.deepEqual(await settlesAfter(t, 2, ''), [1, 2]);
+  assert.deepEqual(await settlesAfter(t, {}), [1, 2]);
 });
 
 test('settlements do not wait if the worker has no more jobs than its concurrency', async (t) => {
-  assert.deepEqual(await settlesAfter(t, 1, ''), [2, 2]);
+  assert.deepEqual(await settlesAfter(t, { concurrency: 2 }), [2, 2]);
 });
 
 test('settlements of jobs with keys do not wait, because the next jobs may wait for them', async (t) => {
-  assert.deepEqual(await settlesAfter(t, 2, 'customer'), [2, 2]);
+  assert.deepEqual(await settlesAfter(t, { key: 'customer' }), [2, 2]);
 });

@@ -34,25 +34,28 @@ export class Worker {
   readonly #api: Api;
   readonly #group: string;
   readonly #handlers: JobHandlers;
+  readonly #concurrency: number;
   readonly #stop: AbortController;
   readonly #lateSuccesses = new LateSuccesses();
   readonly #leases: HeldLeases;
   readonly #settlements: Settlements;
-  #concurrency = 0;
   /** Jobs whose function has not returned yet. The others only wait for their settlement. */
   #active = 0;
+  /** Whether any job had a key. In an ordered group, the next job with that key waits for its settlement. */
+  #hasKeys = false;
   #failure: unknown;
   #changed: () => void = () => undefined;
 
-  constructor(api: Api, group: string, handlers: JobHandlers, stop: AbortController) {
+  constructor(api: Api, group: string, handlers: JobHandlers, concurrency: number, stop: AbortController) {
     this.#api = api;
     this.#group = group;
     this.#handlers = handlers;
+    this.#concurrency = concurrency;
     this.#stop = stop;
     this.#leases = new HeldLeases(api, group);
     this.#settlements = new Settlements(api, group, {
       others: () => this.#others(),
-      isAhead: () => this.#leases.size > this.#concurrency,
+      isAhead: () => !this.#hasKeys && this.#leases.size > concurrency,
       onSent: (settlements) => {
         for (const { receipt } of settlements) this.#leases.delete(receipt);
         this.#changed();
@@ -61,9 +64,9 @@ export class Worker {
     });
   }
 
-  async run(concurrency: number): Promise<void> {
+  async run(): Promise<void> {
     const { signal } = this.#stop;
-    this.#concurrency = concurrency;
+    const concurrency = this.#concurrency;
     while (!signal.aborted) {
       // The next jobs are leased while one call settles the last ones. A worker whose settlements fall further behind waits for them.
       const count = Math.min(concurrency - this.#active, concurrency + jobsPerCall - this.#leases.size);
@@ -126,6 +129,7 @@ export class Worker {
       idempotencyKey: idempotencyKey || undefined,
       signal: lost.signal,
     };
+    this.#hasKeys ||= job.key !== undefined;
     this.#leases.add(receipt, leaseMs, () => this.#lose(job, lost));
     let settlement: Settlement = { receipt, outcome: 'OUTCOME_DONE' };
     try {
@@ -139,7 +143,7 @@ export class Worker {
     this.#active--;
     this.#leases.finish(receipt);
     if (lost.signal.aborted && settlement.outcome === 'OUTCOME_DONE') this.#lateSuccesses.add(job);
-    this.#settlements.add(settlement, job.key !== undefined);
+    this.#settlements.add(settlement);
     this.#changed();
   }
 
