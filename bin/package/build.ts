@@ -1,6 +1,6 @@
 /**
  * Builds the package that users install, in `dist/`: the services and the command line as JavaScript (Node does not strip types
- * below `node_modules`), the client library and the verifier with their type declarations, and the console.
+ * below `node_modules`), the libraries with their type declarations, and the console.
  *
  * Programs keep their place in the tree, so that they find their files where they do in a checkout. Code that several of them use
  * is in files that they share.
@@ -24,6 +24,7 @@ const commit = process.env['GRAPEVINE_COMMIT'] || commitOf(root);
 const libraries = [
   { name: 'client', entry: 'client/src/connect.ts', platform: 'neutral' },
   { name: 'client-for-node', entry: 'bin/package/client-for-node.ts', platform: 'node' },
+  { name: 'server', entry: 'bin/package/server.ts', platform: 'neutral' },
   { name: 'verifier', entry: 'bin/package/verifier.ts', platform: 'neutral' },
 ] as const;
 /** Files that services read beside their code. */

@@ -52,6 +52,7 @@ export type { MessageFilter } from './message-filter.ts';
 export type { OutboxStorage } from './publishing/outbox-storage.ts';
 export { JobRejected, RetryLater } from './queues/job.ts';
 export type { Topics } from './reading/selection.ts';
+export { topicSegment } from './topic-segment.ts';
 export type { TokenSource } from './transport/credentials.ts';
 export { userKey } from './user-key.ts';
 export type {

@@ -28,6 +28,7 @@ import { FollowedRevocations, type RevocationSource } from './auth/followed-revo
 import type { OpenCredentials } from './auth/open-credentials.ts';
 import { StreamWatch } from './auth/stream-watch.ts';
 import { TokenVerifier } from './auth/token-verifier.ts';
+import { identitySigning, ownServicesOf } from './auth/upstream-identities.ts';
 import type { NotifyWorkers } from './cache/replication.ts';
 import { ResponseCache } from './cache/response-cache.ts';
 import { createEdgeApp, type EdgeApp } from './edge/edge-app.ts';
@@ -54,6 +55,7 @@ import { cors } from './steps/cors.ts';
 import { Drain } from './steps/drain.ts';
 import { forward } from './steps/forward.ts';
 import { health } from './steps/health.ts';
+import { identityKeys } from './steps/identity-keys.ts';
 import { ipAccess } from './steps/ip-access.ts';
 import { matchRoute } from './steps/match-route.ts';
 import { Pipelining } from './steps/pipelining.ts';
@@ -291,7 +293,8 @@ async function openGeneration(
   const http2Upstreams = allRoutes(config).flatMap(({ engine, upstream }) =>
     engine === 'http2' && upstream !== undefined ? [upstream] : [],
   );
-  const poolOptions = { ...times, retry, breaker, ejection, healthCheck, http2Upstreams };
+  const ownServices = ownServicesOf(config);
+  const poolOptions = { ...times, retry, breaker, ejection, healthCheck, http2Upstreams, ownServices };
   const sources = await shared.discovery.acquireAll(config.upstreams, resources);
   const upstreams = resources.use(new UpstreamPool(sources, poolOptions, shared.fleet, { clock, random }));
   const limiter = (name: string, rate: Rate): KeyedRateLimiter => {
@@ -306,8 +309,7 @@ async function openGeneration(
   const byApiKey = resources.use(shared.apiKeyRates.acquire(String(maxKeys), makeApiKeyRates)).value;
   const rates = (): readonly RateStatus[] =>
     [byAddress, byPrincipal, ...byApiKey.limiters, ...byRoute.values()].map((limiter) => limiter.status());
-  const signer = new IdentitySigner(dependencies.edgeKeys, 'bff', clock);
-  const forwarder = new Forwarder(upstreams, signer, config, clock);
+  const forwarder = new Forwarder(upstreams, identitySigning(dependencies.edgeKeys, ownServices, clock), config, clock);
   // Cached responses remain valid only while routes and upstreams stay the same.
   const cacheKey = JSON.stringify([config.cache, allRoutes(config), config.upstreams, poolOptions]);
   const makeCache = (): ResponseCache =>
@@ -329,6 +331,7 @@ async function openGeneration(
     securityHeaders(config.tls?.hstsSeconds ?? 0),
     ipAccess(config.ipAccess),
     wellFormed(),
+    identityKeys(dependencies.edgeKeys, ownServices),
     cors(config.cors),
     matchRoute(routes),
     bodyLimit(config.maxBodyBytes),

@@ -15,6 +15,7 @@ import {
 } from '@grapevine/gateway/testing/gateway-process.ts';
 import { type RecordingUpstream, startRecordingUpstream } from '@grapevine/gateway/testing/recording-upstream.ts';
 import { signWithHmac } from '@grapevine/gateway/testing/running-gateway.ts';
+import { SignJWT } from 'jose';
 import { until } from '../fixtures/until.ts';
 
 /** Processes start and file changes are noticed in these tests, also on busy machines. */
@@ -111,6 +112,27 @@ function share(workers: number): void {
 
 /** Applies to a single process and to workers alike. */
 function testChanges(): void {
+  test('an issuer can be added and removed', async () => {
+    const secret = Buffer.alloc(32, 1);
+    const jwksFile = join(folder, 'partner.json');
+    writeFileSync(
+      jwksFile,
+      JSON.stringify({ keys: [{ kty: 'oct', alg: 'HS256', kid: 'k', k: secret.toString('base64url') }] }),
+    );
+    const jwt = new SignJWT({ iss: 'partner', aud: 'chat', sub: 'ada' }).setExpirationTime('1 hour');
+    const headers = {
+      authorization: `Bearer ${await jwt.setProtectedHeader({ alg: 'HS256', kid: 'k' }).sign(secret)}`,
+    };
+    const statusWith = async (issuers: object): Promise<number> => {
+      replace(section(upstreams[0], `  auth: ${JSON.stringify({ issuers })}\n`));
+      assert.equal((await reload()).status, 200);
+      return (await fetch(`http://127.0.0.1:${ports.http}/web/x`, { headers })).status;
+    };
+    const partner = { issuer: 'partner', audience: 'chat', jwksFile, claims: { everyone: ['messages:read:{sub}'] } };
+    assert.equal(await statusWith({ partner }), 200);
+    assert.equal(await statusWith({}), 401);
+  });
+
   test('twenty changes under load: no request, event stream or WebSocket fails', async () => {
     const { version } = await status();
     const events = await fetch(`http://127.0.0.1:${ports.http}/web/events`, { headers: { authorization } });

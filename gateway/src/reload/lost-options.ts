@@ -13,6 +13,7 @@ const guarded = [
   'gateway.auth.audience',
   'gateway.auth.claims',
   'gateway.auth.clockSkewSeconds',
+  'gateway.bffs',
   'gateway.ipAccess',
   'gateway.rateLimit.principal',
   'gateway.rateLimit.address',

@@ -1,6 +1,6 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import type { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { SignIdentity } from '../auth/upstream-identities.ts';
 import type { EdgeRequest } from '../request-context.ts';
 import { withSeparateLines } from '../rpc/metadata.ts';
 import { callTimeoutMs, hasRpcMessages } from '../rpc/rpc-protocol.ts';
@@ -38,13 +38,13 @@ export interface ForwardOptions {
 /** Sends requests to the upstreams of their routes, with the callers' signed identities. */
 export class Forwarder {
   readonly #upstreams: UpstreamPool;
-  readonly #signer: IdentitySigner;
+  readonly #signIdentity: SignIdentity;
   readonly #times: ForwardTimes;
   readonly #clock: Clock;
 
-  constructor(upstreams: UpstreamPool, signer: IdentitySigner, times: ForwardTimes, clock: Clock) {
+  constructor(upstreams: UpstreamPool, signIdentity: SignIdentity, times: ForwardTimes, clock: Clock) {
     this.#upstreams = upstreams;
-    this.#signer = signer;
+    this.#signIdentity = signIdentity;
     this.#times = times;
     this.#clock = clock;
   }
@@ -58,7 +58,7 @@ export class Forwarder {
     const { context, method, url } = request;
     const { route, identity } = context;
     if (route?.upstream === undefined) throw new Error('the request has no route with an upstream');
-    const signedIdentity = identity === undefined ? undefined : this.#signer.sign(identity);
+    const signedIdentity = identity === undefined ? undefined : this.#signIdentity(identity, route.upstream);
     const isRpc = hasRpcMessages(request.headers);
     const isCall = isRpc && method === 'POST';
     const headers = isCall ? withSeparateLines(request) : request.headers;

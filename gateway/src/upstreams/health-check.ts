@@ -40,8 +40,8 @@ const jitter = 0.2;
 /** Dependencies that all health checks share. */
 export interface HealthCheckPorts {
   readonly random: Random;
-  /** Returns a signed identity of the gateway itself. A BFF that rejects it would reject every caller. */
-  readonly signIdentity: () => string;
+  /** Returns a signed identity of the gateway itself. A BFF that rejects it would reject every caller. Other services get none. */
+  readonly signIdentity?: () => string;
 }
 
 /** Share of the interval before the first check: a gateway with a wrong key must not appear ready for long. */
@@ -103,7 +103,8 @@ export class HealthCheck {
     };
     const attempt = new Attempt(owner, probeRequest, timeoutMs);
     this.#attempt = attempt;
-    const headers = ['user-agent', 'grapevine-gateway', identityHeader, this.#ports.signIdentity()];
+    const identity = this.#ports.signIdentity?.();
+    const headers = ['user-agent', 'grapevine-gateway', ...(identity === undefined ? [] : [identityHeader, identity])];
     const request =
       'grpc' in target
         ? grpcHealthRequest(target.grpc, headers)

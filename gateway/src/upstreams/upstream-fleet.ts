@@ -8,6 +8,7 @@ import { type InstanceOptions, UpstreamInstance } from './upstream-instance.ts';
 export interface FleetOptions extends InstanceOptions {
   readonly healthCheck: HealthCheckOptions;
   readonly probe: Probe | 'none';
+  readonly isBff: boolean;
 }
 
 /** Certificates for connections to some upstreams, by their names. */
@@ -66,8 +67,9 @@ export class UpstreamFleet {
   #open(upstream: string, url: string, options: FleetOptions): Member {
     const tls = this.#tls?.upstreams.includes(upstream) === true ? this.#tls.certificates : undefined;
     const instance = new UpstreamInstance(url, options, { clock: this.#clock, idleTimeouts: this.#idleTimeouts, tls });
-    const { probe, healthCheck } = options;
-    const check = probe === 'none' ? undefined : new HealthCheck(instance, probe, healthCheck, this.#checkPorts);
+    const { probe, healthCheck, isBff } = options;
+    const ports = isBff ? this.#checkPorts : { random: this.#checkPorts.random };
+    const check = probe === 'none' ? undefined : new HealthCheck(instance, probe, healthCheck, ports);
     return { instance, check };
   }
 }

@@ -6,12 +6,14 @@ import type { FleetOptions, UpstreamFleet } from './upstream-fleet.ts';
 import { type RetryCounts, type RetryOptions, UpstreamGroup } from './upstream-group.ts';
 import type { InstanceStatus } from './upstream-instance.ts';
 
-export interface PoolOptions extends Omit<FleetOptions, 'speaksHttp2' | 'probe'> {
+export interface PoolOptions extends Omit<FleetOptions, 'speaksHttp2' | 'probe' | 'isBff'> {
   /** `path` is for upstreams without a health check of their own. */
   readonly healthCheck: HealthCheckOptions & { readonly path: string };
   readonly retry: RetryOptions;
   /** Names of the upstreams that get requests by HTTP/2. */
   readonly http2Upstreams: readonly string[];
+  /** Names of the upstreams that are not BFFs. */
+  readonly ownServices: readonly string[];
 }
 
 export interface UpstreamStatus {
@@ -27,7 +29,7 @@ export class UpstreamPool implements Disposable {
 
   constructor(
     upstreams: ReadonlyMap<string, OpenUpstream>,
-    { retry, http2Upstreams, ...common }: PoolOptions,
+    { retry, http2Upstreams, ownServices, ...common }: PoolOptions,
     fleet: UpstreamFleet,
     ports: { readonly clock: Clock; readonly random: Random },
   ) {
@@ -36,7 +38,12 @@ export class UpstreamPool implements Disposable {
         const probe = healthCheck ?? { path: common.healthCheck.path };
         const group = new UpstreamGroup(name, retry, common.breaker.resetMs, ports, sticky);
         const speaksHttp2 = http2Upstreams.includes(name) || (probe !== 'none' && 'grpc' in probe);
-        this.#trackSource(instances, group, { ...common, probe, speaksHttp2 }, fleet);
+        this.#trackSource(
+          instances,
+          group,
+          { ...common, probe, speaksHttp2, isBff: !ownServices.includes(name) },
+          fleet,
+        );
         return [name, group];
       }),
     );

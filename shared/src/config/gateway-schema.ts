@@ -167,6 +167,13 @@ export const gateway = z
     extraRoutes: routeList
       .default([])
       .describe('Routes to your own services. They are matched in order, after the built-in routes.'),
+    bffs: z
+      .array(z.string())
+      .max(64)
+      .optional()
+      .describe(
+        'Names of the upstreams that are BFFs, and get an identity that every BFF accepts. Others get one that is valid only for them. Default: web, mobile, service, and the upstreams of `routes`.',
+      ),
     rateLimit: z
       .strictObject({
         principal: rate(500, 1_000),
@@ -410,13 +417,19 @@ export const gateway = z
   })
   .superRefine((section, context) => {
     for (const problem of routeProblems(section)) context.addIssue({ code: 'custom', ...problem });
-    for (const option of ['upstreamTls', 'revocations'] as const) {
-      for (const [index, name] of (section[option]?.upstreams ?? []).entries()) {
-        // In the default list, although configurations of earlier releases do not have it.
-        if (Object.hasOwn(section.upstreams, name) || (option === 'upstreamTls' && name === 'service')) continue;
+    const lists = {
+      bffs: section.bffs,
+      'revocations.upstreams': section.revocations.upstreams,
+      'upstreamTls.upstreams': section.upstreamTls?.upstreams,
+    };
+    for (const [option, names = []] of Object.entries(lists)) {
+      for (const [index, name] of names.entries()) {
+        // In the default lists, although configurations of earlier releases do not have it.
+        if (Object.hasOwn(section.upstreams, name) || (option !== 'revocations.upstreams' && name === 'service'))
+          continue;
         const known = Object.keys(section.upstreams).join(', ');
         const message = `there is no upstream ${name}; expected one of ${known}`;
-        context.addIssue({ code: 'custom', path: [option, 'upstreams', index], message });
+        context.addIssue({ code: 'custom', path: [...option.split('.'), index], message });
       }
     }
   })

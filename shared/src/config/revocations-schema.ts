@@ -25,6 +25,7 @@ const apiPaths = { mobile: '/mobile/', web: '/web/', service: '/grapevine.v1.' }
 interface GatewayOptions extends RouteLists {
   readonly revocations: z.output<typeof revocations>;
   readonly upstreams: Readonly<Record<string, unknown>>;
+  readonly bffs?: readonly string[] | undefined;
 }
 
 /** Returns the names of the upstreams through which a gateway follows revocations. */
@@ -32,6 +33,7 @@ export function revocationUpstreams(gateway: GatewayOptions): readonly string[] 
   const routes = allRoutes(gateway);
   const hasApi = ([name, start]: [string, string]): boolean =>
     gateway.upstreams[name] !== undefined &&
+    gateway.bffs?.includes(name) !== false &&
     routes.some(({ upstream, path }) => upstream === name && path.startsWith(start));
   return (
     gateway.revocations.upstreams ??

@@ -36,8 +36,14 @@ export function fillScopeTemplate(template: string, valueFor: (name: string) => 
   throw new RangeError(`${template} gives a topic of more than ${longestTopicName} characters`);
 }
 
-function segmentsOf(value: unknown): string[] {
+/** Returns the text that `value` stands for in a template; undefined if it cannot be used. */
+export function segmentValueText(value: unknown): string | undefined {
   // Larger numbers are rounded when JSON is parsed, so that two ids could become one.
-  const texts = [value].flat().map((one) => (Number.isSafeInteger(one) ? String(one) : one));
-  return [...new Set(texts)].filter(hasTopicSegment).map(topicSegment);
+  if (Number.isSafeInteger(value)) return String(value);
+  return hasTopicSegment(value) ? value : undefined;
+}
+
+function segmentsOf(value: unknown): string[] {
+  const texts = [value].flat().flatMap((one) => segmentValueText(one) ?? []);
+  return [...new Set(texts)].map(topicSegment);
 }

@@ -14,7 +14,9 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { connect } from 'grapevine/client';
+import { scopes } from 'grapevine/server';
 import { verifyMessageProof } from 'grapevine/verifier';
+if (scopes\`messages:read:\${'*'}\` !== 'messages:read::2A') throw new Error('grapevine/server does not encode values');
 const up = spawn('node_modules/.bin/grapevine', ['up', '--json', '--base-port', ...process.argv.slice(2)], { stdio: ['ignore', 'pipe', 'inherit'] });
 process.once('SIGTERM', () => up.kill('SIGTERM'));
 for await (const line of createInterface(up.stdout)) {

@@ -50,13 +50,18 @@ test('the libraries work in a strict TypeScript project, and the client library 
   await using project = await machine.install(tarball);
   const program = `
     import { connect, GrapevineError } from 'grapevine/client';
+    import { IdentityError, identityVerifier, scopes } from 'grapevine/server';
     import { verifyMessageProof } from 'grapevine/verifier';
     const grapevine = connect({ url: 'https://grapevine.example.org', token: () => 'fresh' });
     for await (const { body } of grapevine.subscribe<{ crates: number }>('orders/eu')) body.crates.toFixed();
     const verdict = verifyMessageProof(await grapevine.proof('id'));
     const text: string = verdict.valid ? verdict.origin : verdict.reason;
     export const isForbidden = (error: unknown) => error instanceof GrapevineError && error.code === 'FORBIDDEN';
-    export { text };`;
+    export { text };
+    const identify = identityVerifier({ gateway: 'https://grapevine.example.org', upstream: 'shop' });
+    export const subjectOf = async (request: Request): Promise<string> => (await identify(request)).subject;
+    export const statusOf = (error: unknown): number => (error instanceof IdentityError ? error.status : 500);
+    export const scope: string = scopes\`messages:read:rooms/\${['a', 7]}\`;`;
   await writeFile(join(project.path, 'application.ts'), program);
   const node = join(root, 'node_modules/.bin/node');
   const compiler = join(root, 'node_modules/typescript/bin/tsc');

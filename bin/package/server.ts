@@ -1,0 +1,11 @@
+/** `grapevine/server`: for backends that sign tokens, and for services behind the gateway. */
+// biome-ignore-all lint/performance/noBarrelFile: this is an entry of the package.
+export { topicSegment } from '../../shared/src/identity/topic-segment.ts';
+export {
+  IdentityError,
+  type IdentityVerifierOptions,
+  identityVerifier,
+  type RequestWithHeaders,
+  type VerifiedIdentity,
+} from '../../shared/src/server/identity-verifier.ts';
+export { type ScopeValue, scopes } from '../../shared/src/server/scopes.ts';

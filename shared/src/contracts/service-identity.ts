@@ -1,0 +1,13 @@
+/**
+ * The identity header for the operator's own services is a JWT with the claims `sub`, `scope`, `aud` (the name of the upstream), `iat` and
+ * `exp`. Unlike BFFs, these services verify it with a public key, so that they cannot sign one.
+ */
+export const serviceIdentity = {
+  /** `typ`, so that it is never taken for another kind of token (RFC 8725 section 3.11). */
+  type: 'grapevine-identity+jwt',
+  algorithm: 'EdDSA',
+  /** Where the gateway serves its public keys, as a JWK set. */
+  keysPath: '/.well-known/grapevine-identity-keys',
+  /** Long enough for requests in a queue, short enough to make a leaked header useless. */
+  lifetimeSeconds: 30,
+} as const;
