@@ -95,7 +95,7 @@ test('the next request of a worker does not wait for the others', async () => {
   const request = publishOf('ann', { path: '/v1/queues/jobs/work', workGroup: 'jobs' });
   await Promise.all([queue.request(request), queue.request(request)]);
   await queue.request(request);
-  assert.deepEqual(sent, ['/v1/works', '/v1/queues/jobs/work']);
+  assert.deepEqual(sent, ['/v1/works', '/v1/works']);
 });
 
 test('a single publish is a batch of one, which ends when its caller disconnects', async () => {

@@ -35,23 +35,19 @@ export interface Combination {
   readonly maxItems: number;
   /** Whether the callers of one request often send their next ones together, so that it pays to wait briefly for all of them. */
   readonly waitsForGroup: boolean;
-  /** Whether a request that is alone goes to its own path, because a batch has no place for some of its headers. */
-  readonly needsHeaders: boolean;
 }
 const publishes: Combination = {
   path: operations.publishBatch.path,
   list: 'publishes',
   maxItems: limits.publishBatch,
   waitsForGroup: true,
-  needsHeaders: false,
 };
-/** Requests of workers that each have one job at a time. Jobs take different times, and `leaseCallHeader` identifies a lease. */
+/** Requests of workers that each have one job at a time. Jobs take different times. */
 export const works: Combination = {
   path: operations.workBatch.path,
   list: 'works',
   maxItems: limits.leasedJobs,
   waitsForGroup: false,
-  needsHeaders: true,
 };
 
 /** A request that waits to be sent. */
@@ -181,16 +177,14 @@ export class RequestCombiner {
   async #deliver(waiting: readonly Waiting[]): Promise<void> {
     const [first] = waiting;
     if (first === undefined) return;
-    const isAlone = waiting.length === 1;
     try {
-      if (isAlone && this.#combination.needsHeaders) return first.resolve(await this.#send(first.request));
       const response = await this.#send({
         ...first.request,
         path: this.#combination.path,
         body: batchOf(waiting, this.#combination),
         timeoutMs: Math.max(...waiting.map(({ request }) => request.timeoutMs)),
         // One caller must not end the requests of others.
-        signal: isAlone ? first.request.signal : undefined,
+        signal: waiting.length === 1 ? first.request.signal : undefined,
       });
       const responses = responsesIn(response);
       // An error of the whole request applies to each of its parts.
