@@ -129,6 +129,25 @@ tests:
               description: After that, others reject its connections.
               runbook_url: docs/runbooks.md#grapevinecertificateexpires
 
+  - name: a gateway that is cut off from revocations raises an alert, and one without BFFs none
+    interval: 1m
+    input_series:
+      - series: 'grapevine_gateway_revocations_state{instance="a:9080",state="cut-off"}'
+        values: '0x5 1x10 0x5'
+      - series: 'grapevine_gateway_revocations_state{instance="b:9080",state="off"}'
+        values: '1x20'
+    alert_rule_test:
+      - alertname: GrapevineRevocationsStale
+        eval_time: 5m
+      - alertname: GrapevineRevocationsStale
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: critical, instance: 'a:9080' }
+            exp_annotations:
+              summary: The gateway a:9080 cannot read the revocations of the cluster
+              description: It accepts credentials that were revoked since then, or none at all if it has just started.
+              runbook_url: docs/runbooks.md#grapevinerevocationsstale
+
   - name: an invalid file of keys raises an alert until it is corrected
     interval: 1m
     input_series:

@@ -63,6 +63,16 @@ groups:
           summary: "The gateway {{ $labels.instance }} cannot use {{ $labels.source }}"
           description: "Credentials that were removed or revoked since then stay valid."
           runbook_url: docs/runbooks.md#grapevinecredentialsstale
+      - alert: GrapevineRevocationsStale
+        expr: >-
+          max by (instance) (grapevine_gateway_revocations_state{state=~"loading|cut-off"}) == 1
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The gateway {{ $labels.instance }} cannot read the revocations of the cluster"
+          description: "It accepts credentials that were revoked since then, or none at all if it has just started."
+          runbook_url: docs/runbooks.md#grapevinerevocationsstale
       - alert: GrapevineNodeDown
         expr: >-
           up{job="grapevine-nodes"} == 0

@@ -103,8 +103,8 @@ test('the document describes the errors for invalid requests', async () => {
     await checkResponse(operation, await call(operation, refused));
     const [address, init] = requestFor(operation);
     const separator = address.includes('?') ? '&' : '?';
-    // A key can be any text but an empty one.
-    const invalid = (name: string): string => (name === 'key' ? 'key=' : `${name}=%00`);
+    // A key or a principal can be any text but an empty one.
+    const invalid = (name: string): string => (name === 'key' || name === 'id' ? `${name}=` : `${name}=%00`);
     for (const search of ['unknown=1', ...Object.keys(query?.shape ?? {}).map(invalid)]) {
       const response = await mobile.call(`${address}${separator}${search}`, init);
       assert.equal(response.status, 400, `${operation.id} ${search}`);
