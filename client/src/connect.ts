@@ -43,6 +43,7 @@ import {
   revoke,
 } from './revocations.ts';
 import { Api, type ApiOptions, type CallOptions } from './transport/api.ts';
+import type { Session, SignInOptions, SignOutOptions } from './transport/cookie-session.ts';
 import { retryForMs, unlessAborted } from './transport/retry.ts';
 import { type SocketSource, Streams } from './transport/streams.ts';
 
@@ -54,6 +55,7 @@ export { JobRejected, RetryLater } from './queues/job.ts';
 export type { Topics } from './reading/selection.ts';
 export { topicSegment } from './topic-segment.ts';
 export type { TokenSource } from './transport/credentials.ts';
+export type { User } from './transport/user.ts';
 export { userKey } from './user-key.ts';
 export type {
   CountOptions,
@@ -81,7 +83,10 @@ export type {
   RevocationList,
   RevocationTarget,
   Revoked,
+  Session,
   Signal,
+  SignInOptions,
+  SignOutOptions,
   SubscribeOptions,
   Subscription,
   TopicState,
@@ -136,6 +141,12 @@ export class Grapevine {
     this.#streams = new Streams(this.#api, options.WebSocket);
     this.#subscriptions = new Subscriptions(this.#api, this.#streams);
     this.#publisher = new Publisher(this.#api, this.#subscriptions);
+  }
+
+  /** Who is signed in at the gateway, and how to sign in and out. Only a client without a token has a session. */
+  get session(): Session {
+    if (this.#api.session !== undefined) return this.#api.session;
+    throw new TypeError('A client with a token has no session. Call connect() without the option token.');
   }
 
   /**

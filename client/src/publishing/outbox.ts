@@ -1,4 +1,4 @@
-import { errorFrom, type GrapevineError } from '../client-error.ts';
+import { errorFrom, GrapevineError } from '../client-error.ts';
 import { type Draft, draftOf, isBlob, type PublishOptions, readDraft } from '../message.ts';
 import type { Subscriptions } from '../reading/subscriptions.ts';
 import type { Api } from '../transport/api.ts';
@@ -18,7 +18,7 @@ export interface RefusedMessage {
 export interface OutboxOptions {
   /** Where messages wait. Browsers have a storage by themselves; React Native's `AsyncStorage` fits as it is. */
   readonly storage?: OutboxStorage;
-  /** Tells outboxes with the same storage apart: choose one per account. `grapevine-outbox` when absent. */
+  /** Tells outboxes with the same storage apart: with tokens, choose one per account. `grapevine-outbox` when absent. */
   readonly name?: string;
   /** Receives messages that can never be sent, for example because they are too large. They are logged when it is absent. */
   readonly onRefused?: (message: RefusedMessage) => void | Promise<void>;
@@ -35,6 +35,7 @@ interface Stored {
 /**
  * Messages that were written offline. They are stored first, survive a restart, and are sent in order as soon as the cluster
  * can be reached. Each has an idempotency key, so that sending it again stores nothing twice. Tabs can share an outbox.
+ * Each user who signs in at the gateway has their own.
  */
 export class Outbox {
   readonly #api: Api;
@@ -72,8 +73,10 @@ export class Outbox {
     const draft = isBlob(body) ? await readDraft(topic, body, options) : draftOf(topic, body, options);
     this.#lastPlace = Math.max(this.#lastPlace + 1, Date.now() * 1_000);
     const place = String(this.#lastPlace).padStart(placeDigits, '0');
+    const prefix = await this.#prefix();
+    if (prefix === undefined) throw new GrapevineError('SIGNED_OUT', 'No user has signed in.');
     // The key at the end tells apart what two tabs store in the same moment.
-    await this.#storage.setItem(`${this.#name}/${place}/${draft.idempotencyKey}`, JSON.stringify(draft));
+    await this.#storage.setItem(`${prefix}${place}/${draft.idempotencyKey}`, JSON.stringify(draft));
     this.#wake();
   }
 
@@ -166,8 +169,18 @@ export class Outbox {
   }
 
   async #keys(): Promise<readonly string[]> {
+    const prefix = await this.#prefix();
+    if (prefix === undefined) return [];
     const keys = await this.#storage.getAllKeys();
-    return keys.filter((key) => key.startsWith(`${this.#name}/`)).sort();
+    return keys.filter((key) => key.startsWith(prefix)).sort();
+  }
+
+  /** The beginning of the keys of this outbox; undefined until a user has signed in. */
+  async #prefix(): Promise<string | undefined> {
+    const { session } = this.#api;
+    if (session === undefined) return `${this.#name}/`;
+    const owner = await session.owner();
+    return owner && `${this.#name}@${owner}/`;
   }
 }
 

@@ -1,6 +1,7 @@
 import { errorFrom, GrapevineError } from '../client-error.ts';
 import { Coverage } from '../reading/consistency.ts';
 import { ConnectionState } from './connection-state.ts';
+import { CookieSession, sessionHeader } from './cookie-session.ts';
 import { Credentials, type TokenSource } from './credentials.ts';
 import { defaultTimeoutMs, type RequestOptions, sendJson } from './json-request.ts';
 import { pause, pauseMs, unlessAborted } from './retry.ts';
@@ -10,13 +11,17 @@ export const graphqlPath = '/web/graphql';
 /** A long poll that is refused for its token after this time, in milliseconds, was accepted at first: the token has expired during its wait. */
 const refusedLaterMs = 1_000;
 
+/** After these errors, a call may succeed with a new token. */
+const refusals: readonly string[] = ['UNAUTHENTICATED', 'REVOKED', 'SIGNED_OUT'];
+
 export interface ApiOptions {
   /** Address of the gateway, such as `https://grapevine.example.org`. */
   readonly url: string;
-  readonly token: TokenSource;
+  /** Without this option, the client uses the session of the user who has signed in at the gateway. */
+  readonly token?: TokenSource;
   /**
    * Is called when calls fail and are retried, with the error, and without one as soon as they succeed again: for example to
-   * show that the application is offline.
+   * show that the application is offline. Gets `SIGNED_OUT` when the user's session has ended.
    */
   readonly onConnection?: (error: GrapevineError | undefined) => void;
   /** Replaces the platform's `fetch`. */
@@ -51,19 +56,26 @@ export class Api {
   readonly credentials: Credentials;
   readonly coverage = new Coverage();
   readonly connection: ConnectionState;
+  /** Undefined for a client with a token. Otherwise the user's tag takes the place of the token. */
+  readonly session: CookieSession | undefined;
   /** The gateway's address, without a slash at the end. */
   readonly url: string;
   readonly #fetch: typeof fetch;
 
-  constructor({ url, token, onConnection, fetch = globalThis.fetch }: ApiOptions) {
+  constructor(options: ApiOptions) {
+    const { url, token = '', onConnection, fetch = globalThis.fetch } = options;
     if (!/^https?:\/\/[^/]/.test(url)) {
       throw new TypeError(
         `Expected the gateway's address as url, such as https://grapevine.example.org. Found: ${url}`,
       );
     }
     this.url = url.replace(/\/+$/, '');
-    this.credentials = new Credentials(token);
     this.connection = new ConnectionState(onConnection);
+    // `token: undefined` is a mistake, such as a missing environment variable.
+    const session = 'token' in options ? undefined : new CookieSession(this.url, fetch, this.connection);
+    this.session = session;
+    this.credentials = new Credentials(session === undefined ? token : () => session.tag());
+    session?.onEnded((tag) => this.credentials.discard(tag));
     this.#fetch = fetch;
   }
 
@@ -125,7 +137,7 @@ export class Api {
           if (await this.replaceToken(token, signal)) continue;
           if (response !== undefined) return this.#checked(call, response, false);
         }
-        if (error.code !== 'UNAUTHENTICATED' && error.code !== 'REVOKED') throw error;
+        if (!refusals.includes(error.code)) throw error;
         const hasExpired = isLongPoll && credentials.isRenewable && Date.now() - sentMs >= refusedLaterMs;
         if (!mayRenew && !hasExpired) throw error;
         credentials.discard(token);
@@ -147,11 +159,12 @@ export class Api {
       url: this.url + path,
       headers: {
         ...headers,
-        authorization: `Bearer ${token}`,
+        ...(this.session === undefined ? { authorization: `Bearer ${token}` } : { [sessionHeader]: token }),
         ...(body === undefined ? {} : { 'content-type': 'application/json' }),
         accept: 'application/json',
       },
       body: JSON.stringify(typeof body === 'function' ? body() : body),
+      ...(this.session && { credentials: 'include' as const }),
     };
     return sendJson(this.#fetch, request, options);
   }

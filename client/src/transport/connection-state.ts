@@ -10,9 +10,10 @@ export class ConnectionState {
     this.#onChange = onChange;
   }
 
+  /** An error that retries cannot solve is also reported during an outage, because the user has to act. */
   fails(part: object, error: GrapevineError): void {
     this.#failing.add(part);
-    if (this.#isOffline) return;
+    if (this.#isOffline && error.retryable) return;
     this.#isOffline = true;
     this.#onChange?.(error);
   }

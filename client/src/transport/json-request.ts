@@ -16,6 +16,7 @@ export interface JsonRequest {
   readonly headers: Readonly<Record<string, string>>;
   /** JSON text. */
   readonly body: string | undefined;
+  readonly credentials?: 'include';
 }
 
 export interface RequestOptions {

@@ -56,9 +56,9 @@ export class LiveConnection {
   #allowance = messageBurst;
   #countedMs = Date.now();
 
-  /** Browsers cannot set headers on a WebSocket, so the token is offered as a second subprotocol. */
-  constructor(Socket: SocketConstructor, url: string, token: string) {
-    this.#socket = new Socket(url, ['graphql-transport-ws', `bearer.${token}`]);
+  /** Browsers cannot set headers on a WebSocket, so the `credential` is offered as a second subprotocol. */
+  constructor(Socket: SocketConstructor, url: string, credential: string) {
+    this.#socket = new Socket(url, ['graphql-transport-ws', credential]);
     this.ready = new Promise((resolve, reject) => {
       this.#refuse = reject;
       this.#socket.onopen = () => this.#send({ type: 'connection_init' });

@@ -41,6 +41,7 @@ export class Streams {
   constructor(api: Api, socket: SocketSource | undefined = globalThis.WebSocket) {
     this.#api = api;
     this.#socket = socket;
+    api.session?.onEnded(() => this.useToken(undefined));
   }
 
   /** Throws `TypeError` if streams cannot work on this platform. */
@@ -50,7 +51,7 @@ export class Streams {
   }
 
   /** A connection keeps the permissions of its token. So if `token` is another one, all streams return, and their readers open them again. */
-  useToken(token: string): void {
+  useToken(token: string | undefined): void {
     if (token === this.#token) return;
     this.#token = token;
     this.#connections = [];
@@ -184,7 +185,11 @@ export class Streams {
     const open = this.#connections.find(({ hasRoom }) => hasRoom);
     if (open !== undefined) return open;
     const url = this.#api.url.replace(/^http/, 'ws') + graphqlPath;
-    const connection = new LiveConnection(Socket, url, token);
+    const connection = new LiveConnection(
+      Socket,
+      url,
+      `${this.#api.session === undefined ? 'bearer' : 'session'}.${token}`,
+    );
     this.#connections.push(connection);
     connection.ready.then(
       () => {

@@ -1,0 +1,182 @@
+import { GrapevineError } from '../client-error.ts';
+import type { ConnectionState } from './connection-state.ts';
+import { sendJson } from './json-request.ts';
+import { pause, pauseMs } from './retry.ts';
+import { recall, remember, type User } from './user.ts';
+
+/** Makes the gateway accept the cookie. Its value is the `tag` of the user as whom the page means to act, or `any`. */
+export const sessionHeader = 'grapevine-session';
+
+/** The gateway responds to these requests by itself, and a page waits for them before it shows anything. */
+const timeoutMs = 10_000;
+
+export interface SignInOptions {
+  /** The page to come back to; the current one when absent. */
+  readonly returnTo?: string;
+  /** Makes the provider ask for the password or the account, although it knows the user. */
+  readonly prompt?: 'login' | 'select_account';
+}
+
+export interface SignOutOptions {
+  /** Then leaves the page, to end the session at the provider too. */
+  readonly atProvider?: boolean;
+}
+
+/** What applications use of a `CookieSession`. */
+export type Session = Pick<CookieSession, 'user' | 'watch' | 'signIn' | 'signOut'>;
+
+/**
+ * The session in the gateway's cookie. A client belongs to the first user that it sees: if another one signs in in another tab, it is signed out, so
+ * that nothing of the first is sent or shown as the second's.
+ */
+export class CookieSession {
+  readonly #url: string;
+  readonly #fetch: typeof fetch;
+  readonly #connection: ConnectionState;
+  readonly #onEnded: ((tag: string) => void)[] = [];
+  readonly #listeners = new Set<(user: User | undefined) => void>();
+  /** The tag of the first user. */
+  #owner: string | undefined;
+  /** Undefined until it is known; an error says why there is no user. */
+  #state: User | GrapevineError | undefined;
+  #loading: Promise<User | GrapevineError> | undefined;
+
+  constructor(url: string, fetch: typeof globalThis.fetch, connection: ConnectionState) {
+    this.#url = url;
+    this.#fetch = fetch;
+    this.#connection = connection;
+  }
+
+  /** Who is signed in; undefined if there is no session. While the gateway is unreachable, it is the last known user. */
+  async user(): Promise<User | undefined> {
+    try {
+      return userIn(await this.#load());
+    } catch (error) {
+      const last = isTemporary(error) ? (this.#state ?? recall(this.#url)) : undefined;
+      if (last === undefined) throw error;
+      return userIn(this.#state ?? this.#enter(last));
+    }
+  }
+
+  /** Calls `listener` as soon as it is known who is signed in, and whenever that changes. Returns a function that ends this. */
+  watch(listener: (user: User | undefined) => void): () => void {
+    const ended = new AbortController();
+    const check = (): void => void this.user().catch(() => undefined);
+    this.#listeners.add(listener);
+    if (this.#state === undefined) this.#findOut(ended.signal).catch(() => undefined);
+    else listener(userIn(this.#state));
+    // The user may have signed in or out in another tab.
+    globalThis.document?.addEventListener('visibilitychange', check);
+    return () => {
+      ended.abort();
+      this.#listeners.delete(listener);
+      globalThis.document?.removeEventListener('visibilitychange', check);
+    };
+  }
+
+  /** Leaves the page for the provider's. */
+  signIn({ returnTo = location.href, prompt }: SignInOptions = {}): void {
+    const query = new URLSearchParams({ returnTo: new URL(returnTo, location.href).href, ...(prompt && { prompt }) });
+    // Another user may come back.
+    remember(this.#url, undefined);
+    location.assign(`${this.#url}/auth/login?${query}`);
+  }
+
+  /** Ends the session in all tabs, and revokes it. If this throws, `user` tells whether the browser is still signed in. */
+  async signOut({ atProvider = false }: SignOutOptions = {}): Promise<void> {
+    try {
+      await this.#send('POST', '/auth/logout');
+    } catch (error) {
+      await this.#load().catch(() => undefined);
+      throw error;
+    }
+    // An earlier request may still report the user.
+    await this.#loading?.catch(() => undefined);
+    remember(this.#url, undefined);
+    this.#enter(new GrapevineError('SIGNED_OUT', 'The user has signed out.'));
+    if (atProvider) location.assign(`${this.#url}/auth/logout/provider`);
+  }
+
+  /** Asks the gateway, and returns the tag of the user. Throws `SIGNED_OUT` if there is none. */
+  async tag(): Promise<string> {
+    const state = await this.#load();
+    if (state instanceof GrapevineError) throw state;
+    return state.tag;
+  }
+
+  /** The tag of the user to whom this client belongs, also after the session has ended; undefined if there never was one. */
+  async owner(): Promise<string | undefined> {
+    if (this.#owner === undefined) await this.user();
+    return this.#owner;
+  }
+
+  /** Calls `listener` with the user's tag whenever the session has ended. */
+  onEnded(listener: (tag: string) => void): void {
+    this.#onEnded.push(listener);
+  }
+
+  async #findOut(signal: AbortSignal): Promise<void> {
+    for (let attempt = 0; this.#state === undefined; attempt++) {
+      await this.user().catch((error: unknown) => {
+        if (error instanceof GrapevineError) this.#connection.fails(this, error);
+        return pause(pauseMs(attempt, error), signal);
+      });
+    }
+  }
+
+  #load(): Promise<User | GrapevineError> {
+    this.#loading ??= this.#ask()
+      .then((found) => {
+        remember(this.#url, userIn(found));
+        return this.#enter(found);
+      })
+      .finally(() => {
+        this.#loading = undefined;
+      });
+    return this.#loading;
+  }
+
+  async #ask(): Promise<User | GrapevineError> {
+    try {
+      return (await this.#send('GET', '/auth/user')) as User;
+    } catch (error) {
+      if (!(error instanceof GrapevineError)) throw error;
+      if (error.code === 'SIGNED_OUT') return error;
+      if (error.code !== 'NOT_FOUND') throw error;
+      throw new GrapevineError(
+        'UNAUTHENTICATED',
+        `There is no token, and ${this.#url} has no sign-in (gateway.auth.signIn).`,
+      );
+    }
+  }
+
+  /** Takes over what was found, reports a change, and returns the new state. */
+  #enter(found: User | GrapevineError): User | GrapevineError {
+    const before = this.#state;
+    this.#owner ??= userIn(found)?.tag;
+    const isOther = !(found instanceof GrapevineError) && found.tag !== this.#owner;
+    const state = isOther ? new GrapevineError('SIGNED_OUT', 'Another user has signed in. Reload the page.') : found;
+    if (before !== undefined && JSON.stringify(userIn(before)) === JSON.stringify(userIn(state))) return state;
+    this.#state = state;
+    if (state instanceof GrapevineError && this.#owner !== undefined) {
+      for (const listener of this.#onEnded) listener(this.#owner);
+      this.#connection.fails(this, state);
+    } else this.#connection.works(this);
+    for (const listener of this.#listeners) listener(userIn(state));
+    return state;
+  }
+
+  #send(method: string, path: string): Promise<unknown> {
+    const headers = { [sessionHeader]: 'any', accept: 'application/json' };
+    const request = { method, url: this.#url + path, headers, body: undefined, credentials: 'include' } as const;
+    return sendJson(this.#fetch, request, { timeoutMs });
+  }
+}
+
+function userIn(state: User | GrapevineError): User | undefined {
+  return state instanceof GrapevineError ? undefined : state;
+}
+
+function isTemporary(error: unknown): boolean {
+  return error instanceof GrapevineError && error.retryable;
+}
