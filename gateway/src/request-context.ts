@@ -68,6 +68,11 @@ export class RequestContext {
   /** Code of the error that the gateway itself returned. */
   errorCode: ErrorCode | undefined = undefined;
 
+  /** Whether a session cookie has proved `identity`. */
+  get hasSession(): boolean {
+    return this.credential !== undefined && 'session' in this.credential;
+  }
+
   /** Ends the request: the response was sent, or its connection has closed. */
   finish(): void {
     this.finished = true;

@@ -46,6 +46,8 @@ import { Generation, type GenerationParts } from './reload/generation.ts';
 import { RefCountedMap } from './reload/ref-counted.ts';
 import type { Route } from './routes/route.ts';
 import { RouteTable } from './routes/route-table.ts';
+import { openSignIn, type SignIn } from './sign-in/open-sign-in.ts';
+import { SessionGate } from './sign-in/session-gate.ts';
 import { accessLog } from './steps/access-log.ts';
 import { authenticate } from './steps/authenticate.ts';
 import { authorize } from './steps/authorize.ts';
@@ -64,6 +66,7 @@ import { requestId } from './steps/request-id.ts';
 import { securityHeaders } from './steps/security-headers.ts';
 import { problemSender } from './steps/send-problem.ts';
 import { shedLoad } from './steps/shed-load.ts';
+import { serveSignIn } from './steps/sign-in.ts';
 import { traceRequest } from './steps/trace-request.ts';
 import { wellFormed } from './steps/well-formed.ts';
 import { Discovery } from './upstreams/discovery.ts';
@@ -235,6 +238,7 @@ interface Authentication {
   readonly tokens: TokenVerifier;
   readonly apiKeys: ApiKeyVerifier;
   readonly streams: StreamWatch;
+  readonly signIn: SignIn | undefined;
 }
 
 function createSharedParts(
@@ -244,8 +248,10 @@ function createSharedParts(
   const tls = certificates === undefined ? undefined : { certificates, upstreams: config.upstreamTls?.upstreams ?? [] };
   const signer = new IdentitySigner(edgeKeys, 'bff', clock);
   const gatewayItself: Identity = { subject: 'gateway', scopes: [] };
-  const closeAuthentication = async (authentication: Promise<Authentication>): Promise<void> =>
-    (await authentication).credentials.stop();
+  const closeAuthentication = async (authentication: Promise<Authentication>): Promise<void> => {
+    const { credentials, signIn } = await authentication;
+    await Promise.all([credentials.stop(), signIn?.keyFile.stop()]);
+  };
   return {
     pipelining: new Pipelining(),
     drain: new Drain(),
@@ -279,11 +285,15 @@ async function openGeneration(
     const credentials = withAllRevocations(await dependencies.openCredentials(auth), shared.revocations);
     const tokens = new TokenVerifier(credentials, auth, clock);
     const apiKeys = new ApiKeyVerifier(credentials, clock);
-    const streams = new StreamWatch(tokens, apiKeys, clock);
-    credentials.onChange(() => streams.checkAll());
-    return { credentials, tokens, apiKeys, streams };
+    const signIn = await openSignIn(auth, credentials, dependencies).catch(async (error: unknown) => {
+      await credentials.stop();
+      throw error;
+    });
+    const streams = new StreamWatch(tokens, apiKeys, clock, signIn?.sessions);
+    for (const source of [credentials, signIn?.keyFile]) source?.onChange(() => streams.checkAll());
+    return { credentials, tokens, apiKeys, streams, signIn };
   };
-  const { credentials, tokens, apiKeys, streams } = await resources.use(
+  const { credentials, tokens, apiKeys, streams, signIn } = await resources.use(
     shared.authentications.acquire(JSON.stringify(auth), openAuthentication),
   ).value;
 
@@ -304,6 +314,12 @@ async function openGeneration(
   const byAddress = limiter('address', rateLimit.address);
   const byPrincipal = limiter('principal', rateLimit.principal);
   const byRoute = routeLimiters(routes, limiter);
+  const signInParts = signIn && {
+    ...signIn,
+    gate: new SessionGate(signIn.sessions, signIn.config.publicUrl, config.cors),
+    revocations: shared.revocations,
+    clock,
+  };
   const { maxKeys } = rateLimit;
   const makeApiKeyRates = (): ApiKeyRates => new ApiKeyRates(maxKeys, openPoints);
   const byApiKey = resources.use(shared.apiKeyRates.acquire(String(maxKeys), makeApiKeyRates)).value;
@@ -333,10 +349,12 @@ async function openGeneration(
     wellFormed(),
     identityKeys(dependencies.edgeKeys, ownServices),
     cors(config.cors),
+    signInParts &&
+      serveSignIn(signInParts, { byAddress, bySignIn: limiter('sign-in', signInParts.config.rate) }, logger),
     matchRoute(routes),
     bodyLimit(config.maxBodyBytes),
     limitAddress(byAddress),
-    authenticate(tokens, apiKeys, streams),
+    authenticate(tokens, apiKeys, streams, signInParts?.gate),
     authorize(),
     shedLoad(load, random),
     limitPrincipal({

@@ -47,7 +47,7 @@ export class GatewayMetrics {
       labelNames: ['proof'],
       registers,
     });
-    for (const proof of ['token', 'api-key', 'none']) this.#callers.inc({ proof }, 0);
+    for (const proof of ['token', 'api-key', 'session', 'none']) this.#callers.inc({ proof }, 0);
     this.#costs = new Counter({
       name: 'grapevine_gateway_cost_total',
       help: 'Cost of operations as reported by upstreams, by route.',
@@ -56,11 +56,12 @@ export class GatewayMetrics {
     });
   }
 
-  observe({ route, errorCode, identity, apiKey, cost }: RequestContext, status: number, ms: number): void {
+  observe({ route, errorCode, identity, apiKey, hasSession, cost }: RequestContext, status: number, ms: number): void {
     const name = route?.name ?? 'none';
     this.#requests.observe({ route: name, status: `${Math.floor(status / 100)}xx` }, ms / 1_000);
     if (errorCode !== undefined) this.#refusals.inc({ code: errorCode });
-    this.#callers.inc({ proof: apiKey !== undefined ? 'api-key' : identity !== undefined ? 'token' : 'none' });
+    const proof = apiKey !== undefined ? 'api-key' : hasSession ? 'session' : 'token';
+    this.#callers.inc({ proof: identity === undefined ? 'none' : proof });
     if (cost > 0) this.#costs.inc({ route: name }, cost);
   }
 }

@@ -11,9 +11,12 @@ const prefix = 'bearer.';
  * subprotocol that it really speaks: browsers fail a connection for which the server selects none of those offered.
  */
 export function offeredBearer(headers: IncomingHttpHeaders): string | undefined {
-  return offered(headers)
-    .find((protocol) => protocol.startsWith(prefix))
-    ?.slice(prefix.length);
+  return offeredAfter(prefix, headers);
+}
+
+/** Returns the tag in the subprotocol `session.<tag>`, which takes the place of the header `Grapevine-Session`. */
+export function offeredSession(headers: IncomingHttpHeaders): string | undefined {
+  return offeredAfter('session.', headers);
 }
 
 /** Returns the `Sec-WebSocket-Protocol` for the upstream, which must never select or log a token. */
@@ -21,6 +24,12 @@ export function withoutBearer(value: string | undefined): string | undefined {
   if (value === undefined) return undefined;
   const others = offered({ 'sec-websocket-protocol': value }).filter((protocol) => !protocol.startsWith(prefix));
   return others.length === 0 ? undefined : others.join(', ');
+}
+
+function offeredAfter(start: string, headers: IncomingHttpHeaders): string | undefined {
+  return offered(headers)
+    .find((protocol) => protocol.startsWith(start))
+    ?.slice(start.length);
 }
 
 function offered(headers: IncomingHttpHeaders): readonly string[] {

@@ -1,12 +1,13 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { includesScope } from '@grapevine/shared/identity/scopes.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Session, Sessions } from '../sign-in/sessions.ts';
 import type { ApiKeyVerifier } from './api-keys.ts';
 import type { Caller } from './caller.ts';
 import type { TokenVerifier, VerifiedToken } from './token-verifier.ts';
 
 /** What a caller sends to authenticate. */
-export type Credential = { readonly token: string } | { readonly apiKey: string };
+export type Credential = { readonly token: string } | { readonly apiKey: string } | { readonly session: Session };
 
 /** A stream that stays open long after its caller was authenticated. */
 export interface WatchedStream {
@@ -27,7 +28,7 @@ interface LastCheck {
 /** Milliseconds between two looks at the clock, which can be set at any time. A stream can outlive its expiry by this much. */
 const tickMs = 1_000;
 /** `UNAVAILABLE`: the key that verified the token was removed, while those of an issuer cannot be fetched. */
-const rejections: ReadonlySet<string> = new Set(['UNAUTHENTICATED', 'REVOKED', 'UNAVAILABLE']);
+const rejections: ReadonlySet<string> = new Set(['UNAUTHENTICATED', 'REVOKED', 'SIGNED_OUT', 'UNAVAILABLE']);
 
 /**
  * Ends streams, long polls and WebSockets when their caller's credential becomes invalid (it expired, was revoked, or its key was
@@ -37,15 +38,17 @@ export class StreamWatch {
   readonly #tokens: TokenVerifier;
   readonly #apiKeys: ApiKeyVerifier;
   readonly #clock: Clock;
+  readonly #sessions: Sessions | undefined;
   readonly #open = new Map<WatchedStream, LastCheck>();
   /** No stream is due earlier. */
   #firstDueMs = Infinity;
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(tokens: TokenVerifier, apiKeys: ApiKeyVerifier, clock: Clock) {
+  constructor(tokens: TokenVerifier, apiKeys: ApiKeyVerifier, clock: Clock, sessions?: Sessions) {
     this.#tokens = tokens;
     this.#apiKeys = apiKeys;
     this.#clock = clock;
+    this.#sessions = sessions;
   }
 
   /** Watches `stream` until it is ended, or the returned function is called. */
@@ -93,6 +96,10 @@ export class StreamWatch {
   /** There may be more streams than the verifier caches tokens, and a revocation must not wait for thousands of signatures. */
   async #verify(credential: Credential, last: LastCheck): Promise<Pick<VerifiedToken, 'identity' | 'expiresMs'>> {
     if ('apiKey' in credential) return this.#apiKeys.verify(credential.apiKey);
+    if ('session' in credential) {
+      this.#sessions?.check(credential.session);
+      return credential.session;
+    }
     if (last.token === undefined || !this.#tokens.isStillValid(last.token)) {
       last.token = await this.#tokens.inspect(credential.token);
     }

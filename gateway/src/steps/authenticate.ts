@@ -5,9 +5,12 @@ import type { Identity } from '@grapevine/shared/identity/identity.ts';
 import type { ApiKeyVerifier } from '../auth/api-keys.ts';
 import { offeredBearer } from '../auth/bearer-subprotocol.ts';
 import { challenge } from '../auth/challenge.ts';
-import type { Credential, StreamWatch } from '../auth/stream-watch.ts';
+import type { StreamWatch } from '../auth/stream-watch.ts';
 import type { TokenVerifier } from '../auth/token-verifier.ts';
 import type { Step } from '../request-context.ts';
+import type { SessionGate } from '../sign-in/session-gate.ts';
+
+type SentCredential = { readonly token: string } | { readonly apiKey: string };
 
 /** Precedes a token (RFC 6750 section 2.1). Schemes are case-insensitive (RFC 9110 section 11.1). */
 const bearerPattern = /^bearer +/i;
@@ -17,10 +20,17 @@ const apiKeyHeader = 'x-api-key';
 /**
  * Authenticates the caller by a bearer token or an API key in the headers, or by the token that a WebSocket offers as a
  * subprotocol. Tokens in the URL are ignored, because they would appear in logs. Public routes need no credentials and
- * ignore them. A cached token passes synchronously. `streams` checks the caller of a stream until it ends.
+ * ignore them. A cached token passes synchronously. `streams` checks the caller of a stream until it ends. Without these
+ * credentials, a session cookie counts if `gate` admits it.
  */
-export function authenticate(tokens: TokenVerifier, apiKeys: ApiKeyVerifier, streams: StreamWatch): Step {
-  return ({ context, headers }, _response, next) => {
+export function authenticate(
+  tokens: TokenVerifier,
+  apiKeys: ApiKeyVerifier,
+  streams: StreamWatch,
+  gate?: SessionGate,
+): Step {
+  return (request, _response, next) => {
+    const { context, headers } = request;
     if (context.route?.isPublic === true) return next();
     const reject = (error: unknown): never => {
       context.setResponseHeader('www-authenticate', challenge(headers));
@@ -31,10 +41,19 @@ export function authenticate(tokens: TokenVerifier, apiKeys: ApiKeyVerifier, str
       if (!context.finished) next();
     };
     const subprotocol = context.upgrade === undefined ? undefined : offeredBearer(headers);
+    context.streams = streams;
+    if (
+      gate?.isFor(request) === true &&
+      (subprotocol ?? headers.authorization ?? headers[apiKeyHeader]) === undefined
+    ) {
+      return gate.admit(request).then((session) => {
+        context.credential = { session };
+        accept(session.identity);
+      }, reject);
+    }
     const credential = subprotocol === undefined ? credentialIn(headers) : bearer(subprotocol);
     if (credential instanceof GrapevineError) return reject(credential);
     context.credential = credential;
-    context.streams = streams;
     if ('apiKey' in credential) {
       try {
         context.apiKey = apiKeys.verify(credential.apiKey);
@@ -52,7 +71,7 @@ export function authenticate(tokens: TokenVerifier, apiKeys: ApiKeyVerifier, str
  * Returns the credential in the headers, or the error. Two credentials could name two callers, so they are rejected. Generated clients often send the
  * same one in every way that the description of an API allows.
  */
-function credentialIn(headers: IncomingHttpHeaders): Credential | GrapevineError {
+function credentialIn(headers: IncomingHttpHeaders): SentCredential | GrapevineError {
   const { authorization, [apiKeyHeader]: apiKey } = headers;
   if (authorization === undefined) {
     if (apiKey !== undefined) return { apiKey: String(apiKey) };
@@ -69,7 +88,7 @@ function credentialIn(headers: IncomingHttpHeaders): Credential | GrapevineError
 }
 
 /** Client libraries know only this scheme, so it can contain an API key too. */
-function bearer(text: string): Credential {
+function bearer(text: string): SentCredential {
   return text.startsWith(apiKeyPrefix) ? { apiKey: text } : { token: text };
 }
 

@@ -5,6 +5,7 @@ import { CallStream } from '../rpc/call-stream.ts';
 import { grpcStatusOf } from '../rpc/grpc-status.ts';
 import { returnedTrailers } from '../rpc/returned-trailers.ts';
 import { isGrpcWebText, rpcProtocolOf } from '../rpc/rpc-protocol.ts';
+import { asPrivate } from '../sign-in/private-response.ts';
 import { isEventStream } from './attempt.ts';
 import { ClientStream } from './client-stream.ts';
 import { explainFailure } from './failures.ts';
@@ -13,11 +14,10 @@ import { Tunnel } from './tunnel.ts';
 import type { ResponseStream, UpstreamResponse } from './upstream-response.ts';
 
 /** Sends an upstream's response to the client. Throws before writing anything if HTTP does not allow its head. */
-export function deliverResponse(
-  upstreamResponse: UpstreamResponse,
-  request: EdgeRequest,
-  response: EdgeResponse,
-): void {
+export function deliverResponse(received: UpstreamResponse, request: EdgeRequest, response: EdgeResponse): void {
+  const upstreamResponse = request.context.hasSession
+    ? { ...received, headers: asPrivate(received.headers) }
+    : received;
   const { body } = upstreamResponse;
   if (Buffer.isBuffer(body)) deliverWhole(upstreamResponse, body, request, response);
   else if (body instanceof Duplex) openTunnel(upstreamResponse, body, request, response);

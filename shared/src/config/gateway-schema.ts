@@ -9,6 +9,7 @@ import { redisUrl, tlsIsUnused, tlsIsUsed } from './redis-fields.ts';
 import { revocations } from './revocations-schema.ts';
 import { routeProblems } from './route-problems.ts';
 import { routeList } from './route-schema.ts';
+import { signIn } from './sign-in-schema.ts';
 import { upstream, upstreamTls } from './upstream-schema.ts';
 
 const rate = (perSecond: number, burst: number) =>
@@ -122,6 +123,7 @@ export const gateway = z
         ...tokenRequirements,
         claims,
         issuers,
+        signIn,
         clockSkewSeconds: z
           .int()
           .min(0)

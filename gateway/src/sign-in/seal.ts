@@ -1,0 +1,36 @@
+import type { IdentityKeys } from '@grapevine/shared/identity/identity-keys.ts';
+import { CompactEncrypt, compactDecrypt, errors } from 'jose';
+import type { z } from 'zod';
+
+export interface Unsealed<Content> {
+  readonly content: Content;
+  /** The key that has opened it. */
+  readonly key: Uint8Array;
+}
+
+const algorithms = { keyManagementAlgorithms: ['dir'], contentEncryptionAlgorithms: ['A256GCM'] };
+
+/** Encrypts and authenticates JSON (JWE, RFC 7516). Lists of scopes compress to a fraction of their size. */
+export function seal(content: object, keys: IdentityKeys): Promise<string> {
+  return new CompactEncrypt(Buffer.from(JSON.stringify(content)))
+    .setProtectedHeader({ alg: 'dir', enc: 'A256GCM', zip: 'DEF' })
+    .encrypt(keys.signing);
+}
+
+/** Returns undefined unless `text` was sealed with one of `keys`, and its content fits `schema`. */
+export async function unseal<Schema extends z.ZodType>(
+  text: string,
+  schema: Schema,
+  keys: IdentityKeys,
+): Promise<Unsealed<z.output<Schema>> | undefined> {
+  for (const key of keys.verifying) {
+    try {
+      const { plaintext } = await compactDecrypt(text, key, algorithms);
+      const parsed = schema.safeParse(JSON.parse(Buffer.from(plaintext).toString()));
+      return parsed.success ? { content: parsed.data, key } : undefined;
+    } catch (error) {
+      if (!(error instanceof errors.JOSEError)) throw error;
+    }
+  }
+  return undefined;
+}

@@ -1,0 +1,133 @@
+import { hash, randomUUID } from 'node:crypto';
+import type { SignInConfig } from '@grapevine/shared/config/sign-in-schema.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import type { IdentityKeys } from '@grapevine/shared/identity/identity-keys.ts';
+import { grantedScopeSchema } from '@grapevine/shared/identity/scopes.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import { LRUCache } from 'lru-cache';
+import { z } from 'zod';
+import type { Caller } from '../auth/caller.ts';
+import { claimAt } from '../auth/claims.ts';
+import type { Credentials } from '../auth/credentials.ts';
+import { rejectRevoked } from '../auth/revocations.ts';
+import { type Cookies, maxCookieLength } from './cookies.ts';
+import { seal, unseal } from './seal.ts';
+
+const cookieName = 'session';
+
+const contentSchema = z.object({
+  /** Revokes the session, like the `jti` of a token. */
+  tokenId: z.string(),
+  issuer: z.string(),
+  issuedAtMs: z.number(),
+  expiresMs: z.number(),
+  identity: z.object({
+    subject: z.string(),
+    scopes: z.array(grantedScopeSchema).readonly(),
+    ownScopes: z.array(z.string()).readonly(),
+    claims: z.record(z.string(), z.unknown()),
+  }),
+});
+type Content = z.output<typeof contentSchema>;
+
+export interface Session extends Content {
+  /** Stands for the principal in headers and subprotocols, which allow few characters. */
+  readonly tag: string;
+  /** The key that has opened its cookie. */
+  readonly key: Uint8Array;
+}
+
+export interface SessionsOptions {
+  readonly config: SignInConfig;
+  readonly cookies: Cookies;
+  readonly keys: IdentityKeys;
+  readonly credentials: Pick<Credentials, 'revocations'>;
+  /** Size of the cache of opened cookies; 0 turns it off. */
+  readonly cacheEntries: number;
+  readonly clock: Clock;
+}
+
+/** Sessions are stored only in their cookies, so every gateway with the keys knows them. */
+export class Sessions {
+  readonly #options: SessionsOptions;
+  /** By the hash of the cookie, which may have 4 KiB. */
+  readonly #opened: LRUCache<string, Session> | undefined;
+
+  constructor(options: SessionsOptions) {
+    this.#options = options;
+    this.#opened = options.cacheEntries === 0 ? undefined : new LRUCache({ max: options.cacheEntries });
+  }
+
+  /**
+   * Returns the header that begins a session, under `tokenId` if it continues another. Throws `REVOKED` for a banned principal, and
+   * `SIGN_IN_FAILED` if the cookie is too large.
+   */
+  async begin(caller: Caller, tokenId = `session:${randomUUID()}`): Promise<readonly [string, string]> {
+    const { config, cookies, keys, credentials, clock } = this.#options;
+    const { subject, scopes, ownScopes = [] } = caller;
+    const issuedAtMs = clock.wallMs();
+    rejectRevoked(credentials.revocations, { subject, issuedAtMs });
+    const claims = Object.fromEntries(config.keepClaims.map((name) => [name, claimAt(caller.claims, name)]));
+    const content: Content = {
+      tokenId,
+      issuer: config.issuer,
+      issuedAtMs,
+      expiresMs: issuedAtMs + config.sessionSeconds * 1_000,
+      identity: { subject, scopes, ownScopes, claims },
+    };
+    const sealed = await seal(content, keys);
+    const length = cookies.lengthOf(cookieName, sealed);
+    if (length <= maxCookieLength) return cookies.set(cookieName, sealed, config.sessionSeconds);
+    throw new GrapevineError(
+      'SIGN_IN_FAILED',
+      `The session needs a cookie of ${length} bytes, and browsers keep at most ${maxCookieLength}. The account has too many scopes, or the claims in gateway.auth.signIn.keepClaims are too long.`,
+    );
+  }
+
+  /** Returns the header that removes the cookie. */
+  removal(): readonly [string, string] {
+    return this.#options.cookies.remove(cookieName);
+  }
+
+  /** Returns the sealed session in a `Cookie` header. */
+  cookieIn(header: string | undefined): string | undefined {
+    return this.#options.cookies.read(header).get(cookieName);
+  }
+
+  /** Returns the session in a cookie, which may have ended. Throws `SIGNED_OUT` if there is none. */
+  async open(cookie: string | undefined): Promise<Session> {
+    if (cookie === undefined) throw signedOut('There is no session, or it has expired.');
+    const cacheKey = hash('sha256', cookie, 'base64');
+    const known = this.#opened?.get(cacheKey);
+    if (known !== undefined) return known;
+    const unsealed = await unseal(cookie, contentSchema, this.#options.keys);
+    if (unsealed?.content.issuer !== this.#options.config.issuer) throw unreadable();
+    const { content, key } = unsealed;
+    const session = { ...content, key, tag: hash('sha256', content.identity.subject, 'base64url').slice(0, 22) };
+    this.#opened?.set(cacheKey, session);
+    return session;
+  }
+
+  /** Returns `session` if it is valid now. Throws `SIGNED_OUT`, or `UNAVAILABLE` while the revocations are unknown. */
+  check(session: Session): Session {
+    const { keys, credentials, clock } = this.#options;
+    const { identity, tokenId, issuedAtMs } = session;
+    if (clock.wallMs() >= session.expiresMs) throw signedOut('The session has expired.');
+    if (!keys.verifying.some((key) => Buffer.compare(key, session.key) === 0)) throw unreadable();
+    try {
+      rejectRevoked(credentials.revocations, { subject: identity.subject, tokenId, issuedAtMs });
+    } catch (error) {
+      const isRevoked = error instanceof GrapevineError && error.code === 'REVOKED';
+      throw isRevoked ? signedOut('The user has signed out, or the session was revoked.') : error;
+    }
+    return session;
+  }
+}
+
+export function signedOut(reason: string): GrapevineError {
+  return new GrapevineError('SIGNED_OUT', `${reason} Sign in at /auth/login.`);
+}
+
+function unreadable(): GrapevineError {
+  return signedOut('The session cookie is invalid, or its key was removed.');
+}

@@ -1,0 +1,63 @@
+import { z } from 'zod';
+import { baseUrl, file } from './fields.ts';
+import { isProtectedUrl } from './issuers-schema.ts';
+
+/** Codes, secrets and cookies must not cross a network in clear text. */
+const secureUrl = baseUrl.refine(isProtectedUrl, 'expected https, unless the URL is on this machine');
+
+export const signIn = z
+  .strictObject({
+    issuer: secureUrl.describe(
+      'The OpenID provider: the `issuer` of gateway.auth or of an entry in gateway.auth.issuers, whose `claims` grant the scopes.',
+    ),
+    clientId: z.string().min(1).max(512).describe('Id under which the gateway is registered at the provider.'),
+    clientSecretFile: file.describe('File that contains only the client secret. Read again for each sign-in.'),
+    clientAuthentication: z
+      .enum(['client_secret_post', 'client_secret_basic'])
+      .default('client_secret_post')
+      .describe('How the provider expects the client secret.'),
+    publicUrl: secureUrl
+      .regex(/^https?:\/\/[^/?#@]+\/?$/, 'expected an address without a path, such as https://chat.example.org')
+      .describe('Address of the gateway in browsers. Register it with /auth/callback as the redirect URI.'),
+    keyFile: file.describe(
+      'Passphrases that seal the cookies; the same on all gateways. Same format as `secrets.clusterKeyFile`. Reloaded when it changes.',
+    ),
+    scope: z
+      .string()
+      .max(1_024)
+      .regex(/(^| )openid( |$)/, 'expected scopes that include openid')
+      .default('openid profile email')
+      .describe('Scopes to request from the provider, separated by spaces.'),
+    userInfo: z
+      .boolean()
+      .default(true)
+      .describe('Adds the claims of the provider’s UserInfo endpoint to those of the ID token.'),
+    keepClaims: z
+      .array(z.string().min(1).max(256))
+      .max(32)
+      .default(['name', 'preferred_username', 'email', 'picture'])
+      .describe(
+        'Claims that a session keeps, for pages and for the `claimHeaders` of routes. They enlarge the cookie.',
+      ),
+    sessionSeconds: z
+      .int()
+      .min(1)
+      .max(30 * 86_400)
+      .default(8 * 3_600)
+      .describe(
+        'Time after which a user must sign in again. Higher: changed permissions and accounts that the provider has locked stay in effect for longer.',
+      ),
+    rate: z
+      .strictObject({ perSecond: z.int().min(1).max(10_000), burst: z.int().min(1).max(100_000) })
+      .refine(({ perSecond, burst }) => burst >= perSecond, {
+        path: ['burst'],
+        error: 'expected at least as many as perSecond',
+      })
+      .default({ perSecond: 5, burst: 100 })
+      .describe(
+        'Requests per address to sign in and out; a sign-in takes two. Higher: one client can cause more requests to the provider.',
+      ),
+  })
+  .optional()
+  .describe('Signs users in at an OpenID provider, and keeps their sessions in a cookie. Default: off.');
+export type SignInConfig = NonNullable<z.output<typeof signIn>>;

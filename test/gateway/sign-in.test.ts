@@ -1,0 +1,340 @@
+import assert from 'node:assert/strict';
+import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { readFile, writeFile } from 'node:fs/promises';
+import { createServer } from 'node:http2';
+import { after, before, describe, test } from 'node:test';
+import { echoWebSocket } from '@grapevine/gateway/testing/echo-websockets.ts';
+import { Http2Client } from '@grapevine/gateway/testing/http2-client.ts';
+import { sendRaw } from '@grapevine/gateway/testing/raw-connection.ts';
+import { type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
+import { CookieJar } from '../fixtures/cookie-jar.ts';
+import { type OpenIdProvider, startOpenIdProvider } from '../fixtures/openid-provider.ts';
+
+const publicUrl = 'https://chat.example.org';
+const app = 'https://app.example.org';
+const asUser = { 'grapevine-session': 'any' };
+const sessionCookie = '__Host-grapevine-session';
+const setCookies = ['theme=light', `${sessionCookie}=x; Path=/; Secure`, '=grapevine-session=x', 'grapevine-login-a=x'];
+const resources = new AsyncDisposableStack();
+let provider: OpenIdProvider;
+let gateway: RunningGateway;
+let http2Url: string;
+
+async function startGateway(signIn = {}, settings = {}) {
+  const claims = { everyone: ['messages:read:users/{sub}/*', 'messages:read:rooms/{rooms}'] };
+  const route = (engine, upstream) => ({ name: engine, path: `/${engine}`, upstream, engine, scopes: 'public' });
+  const started = await startRunningGateway({
+    auth: {
+      issuers: { id: { issuer: provider.url, audience: 'api', claims } },
+      signIn: { ...provider.signIn, rate: { perSecond: 1_000, burst: 1_000 }, ...signIn },
+    },
+    cors: { origins: [app], credentials: true },
+    upstreams: { calls: [http2Url] },
+    extraRoutes: [route('proxy', 'web'), route('dispatch', 'web'), route('http2', 'calls')],
+    ...settings,
+  });
+  started.web.upgradeWith(echoWebSocket);
+  return Object.assign(started, { [Symbol.asyncDispose]: started.stop });
+}
+
+const browser = (at = gateway) => new CookieJar(at.url, publicUrl);
+
+async function signedIn(user, at = gateway) {
+  const jar = browser(at);
+  const response = await jar.signIn(user);
+  assert.equal(response.status, 303, await response.text());
+  return jar;
+}
+
+const userAt = (at, jar) => fetch(`${at.url}/auth/user`, { headers: { ...asUser, cookie: jar.header } });
+
+async function assertProblem(responding, code, detail = /./) {
+  const problem = await (await responding).json();
+  assert.equal(problem.code, code, JSON.stringify(problem));
+  assert.match(problem.detail, detail);
+}
+
+/** Resolves with the open socket, or with undefined if it was refused. */
+function openSocket(jar, headers, protocols = [], at = gateway) {
+  const url = `ws://127.0.0.1:${at.port}/web/graphql`;
+  const socket = new WebSocket(url, { protocols, headers: { cookie: jar.header, ...headers } });
+  resources.defer(() => socket.close());
+  return new Promise((resolve) => {
+    socket.onopen = () => resolve(socket);
+    socket.onerror = () => resolve(undefined);
+  });
+}
+
+const echoCookie = ({ headers }, response) => {
+  response.setHeader('set-cookie', setCookies);
+  response.end(headers.cookie);
+};
+
+before(async () => {
+  provider = resources.use(await startOpenIdProvider(publicUrl));
+  const http2 = resources.adopt(createServer(echoCookie), (server) => void server.close());
+  await once(http2.listen(0, '127.0.0.1'), 'listening');
+  http2Url = `http://127.0.0.1:${http2.address().port}`;
+  gateway = resources.use(await startGateway());
+});
+after(() => resources.disposeAsync());
+
+describe('signing in', () => {
+  test('ends at the return address with a sealed cookie, and grants what tokens of the issuer get', async () => {
+    provider.claims.set('ada', { name: 'Ada Lovelace', rooms: ['a', 'b'] });
+    const jar = browser();
+    const response = await jar.signIn('ada', `?returnTo=${encodeURIComponent('/rooms/a?x=1#end')}`);
+    assert.equal(response.headers.get('location'), `${publicUrl}/rooms/a?x=1#end`);
+    assert.match(
+      response.headers.getSetCookie().at(-1),
+      /^__Host-grapevine-session=[\w.-]+; Max-Age=28800; Path=\/; HttpOnly; SameSite=Lax; Secure$/,
+    );
+    assert.doesNotMatch(jar.header, /grapevine-login/);
+    const { tag, ...user } = await (await userAt(gateway, jar)).json();
+    const scopes = ['messages:read:rooms/a', 'messages:read:rooms/b', 'messages:read:users/id:3Aada/*'];
+    assert.deepEqual(user, {
+      id: 'id:ada',
+      claims: { name: 'Ada Lovelace', email: 'ada@example.org' },
+      scopes,
+      expiresAt: new Date(gateway.clock.wallMs() + 8 * 3_600_000).toISOString(),
+    });
+    const call = await jar.fetch('/mobile/v1/topics', { headers: { 'grapevine-session': tag } });
+    assert.equal(call.status, 200);
+    const identity = gateway.identities.verify(gateway.mobile.received.at(-1).headers['grapevine-identity']);
+    assert.deepEqual([identity.subject, identity.scopes], ['id:ada', scopes]);
+  });
+
+  test('works in two tabs at once, and signing out ends both sessions', async () => {
+    const jar = browser();
+    const first = await jar.authorize({ user: 'ada' }, '?returnTo=/first');
+    const second = await jar.authorize({ user: 'ada' }, `?returnTo=${app}/second`);
+    assert.equal((await jar.fetch(second)).headers.get('location'), `${app}/second`);
+    const earlier = { header: jar.header };
+    assert.equal((await jar.fetch(first)).headers.get('location'), `${publicUrl}/first`);
+    assert.equal((await userAt(gateway, earlier)).status, 200);
+    await jar.fetch('/auth/logout', { method: 'POST', headers: asUser });
+    await assertProblem(userAt(gateway, earlier), 'SIGNED_OUT', /signed out/);
+  });
+
+  test('as another user ends the previous session, and pages of the previous user cannot act as the new one', async () => {
+    const jar = await signedIn('ada');
+    const earlier = { header: jar.header };
+    const { tag } = await (await userAt(gateway, jar)).json();
+    await jar.signIn('bob');
+    await assertProblem(userAt(gateway, earlier), 'SIGNED_OUT');
+    const call = jar.fetch('/mobile/v1/topics', { headers: { 'grapevine-session': tag } });
+    await assertProblem(call, 'SIGNED_OUT', /another user/);
+    assert.equal(await openSocket(jar, { origin: publicUrl }, ['chat', `session.${tag}`]), undefined);
+    assert.match(gateway.logs.findLast(({ path }) => path === '/web/graphql').code, /SIGNED_OUT/);
+  });
+
+  test('keeps the cookies of abandoned attempts small', async () => {
+    const jar = browser();
+    for (let attempt = 0; attempt < 20; attempt++) await jar.fetch('/auth/login');
+    assert.ok(jar.header.length < 5_000, `${jar.header.length}`);
+    assert.equal((await jar.signIn('ada')).status, 303);
+  });
+
+  test('fails with a wrong state, or in another browser', async () => {
+    const jar = browser();
+    const callback = await jar.authorize({ user: 'ada' });
+    await assertProblem(browser().fetch(callback), 'SIGN_IN_FAILED', /state/);
+    for (const state of ['state=other', '$&x', '']) {
+      await assertProblem(jar.fetch(callback.replace(/state=[^&]+/, state)), 'SIGN_IN_FAILED', /state/);
+    }
+    assert.ok(!jar.cookies.has(sessionCookie));
+  });
+
+  test('fails with a code that was used, or that belongs to another attempt', async () => {
+    const jar = browser();
+    const callback = await jar.authorize({ user: 'ada' });
+    const cookie = jar.header;
+    await jar.fetch(callback);
+    await assertProblem(jar.fetch(callback), 'SIGN_IN_FAILED', /completed already/);
+    await assertProblem(jar.fetch(callback, { headers: { cookie } }), 'SIGN_IN_FAILED', /rejected the code/);
+    const [code] = /code=[^&]+/.exec(await browser().authorize({ user: 'bob' }));
+    const mixed = (await jar.authorize({ user: 'ada' })).replace(/code=[^&]+/, code);
+    await assertProblem(jar.fetch(mixed), 'SIGN_IN_FAILED', /rejected the code/);
+  });
+
+  test('fails if the user cancels, or the callback is malformed', async () => {
+    const jar = browser();
+    await assertProblem(jar.fetch(await jar.authorize({ cancel: '' })), 'SIGN_IN_FAILED', /access_denied/);
+    for (const [part, other] of [
+      [/code=[^&]+/, ''],
+      [/code=[^&]+/, '$&&$&'],
+      [/iss=[^&]+/, 'iss=other'],
+      [/code=[^&]+/, '$&&id_token=x'],
+      [/code=[^&]+/, '$&&response=x'],
+    ]) {
+      await assertProblem(jar.fetch((await jar.authorize({ user: 'ada' })).replace(part, other)), 'SIGN_IN_FAILED');
+    }
+  });
+
+  test('refuses foreign return addresses, with a page for browsers', async () => {
+    const foreign = ['https://other.example', '//other.example', '/\\other.example', 'javascript:1', 'http://'];
+    const similar = [`${publicUrl}.example`, `${publicUrl}@other.example`, `blob:${publicUrl}/1`];
+    for (const returnTo of [...foreign, ...similar, `/${'x'.repeat(2_000)}`]) {
+      await assertProblem(
+        browser().fetch(`/auth/login?${new URLSearchParams({ returnTo })}`),
+        'RETURN_ADDRESS_REFUSED',
+      );
+    }
+    const page = await browser().fetch('/auth/login?returnTo=//other.example', { headers: { accept: 'text/html' } });
+    assert.deepEqual([page.status, page.headers.get('content-type')], [400, 'text/html; charset=utf-8']);
+    assert.match(await page.text(), /RETURN_ADDRESS_REFUSED/);
+  });
+
+  test('fits 150 rooms into the cookie, and says so if a session is too large', async () => {
+    provider.claims.set('busy', { rooms: Array.from({ length: 150 }, () => randomBytes(8).toString('hex')) });
+    await signedIn('busy');
+    provider.claims.set('long', { name: randomBytes(4_000).toString('base64') });
+    await assertProblem(browser().signIn('long'), 'SIGN_IN_FAILED', /at most 4096/);
+  });
+
+  test('is limited by address, unlike /auth/user', async () => {
+    await using limited = await startGateway({ rate: { perSecond: 1, burst: 2 } });
+    const responses = await Promise.all(Array.from({ length: 40 }, () => browser(limited).fetch('/auth/callback')));
+    await assertProblem(
+      responses.find(({ status }) => status === 429),
+      'RATE_LIMITED',
+    );
+    await assertProblem(userAt(limited, browser()), 'SIGNED_OUT');
+  });
+
+  test('fails while the provider is down, but gateways start and sessions work', async () => {
+    const jar = await signedIn('ada');
+    const callback = await jar.authorize({ user: 'ada' });
+    await provider.pause();
+    await using later = await startGateway();
+    try {
+      await assertProblem(jar.fetch(callback), 'PROVIDER_UNAVAILABLE');
+      await assertProblem(jar.fetch('/auth/login'), 'PROVIDER_UNAVAILABLE');
+      await assertProblem(browser(later).fetch('/auth/login'), 'PROVIDER_UNAVAILABLE');
+      assert.equal((await userAt(later, jar)).status, 200);
+    } finally {
+      await provider.resume();
+    }
+    await signedIn('ada', later);
+  });
+});
+
+describe('a session', () => {
+  test('counts only with the header, and not from other origins', async () => {
+    const jar = await signedIn('ada');
+    for (const [path, method] of [
+      ['/web/graphql', 'POST'],
+      ['/auth/user', 'GET'],
+      ['/auth/logout', 'POST'],
+    ]) {
+      await assertProblem(jar.fetch(path, { method }), 'UNAUTHENTICATED', /Grapevine-Session/);
+      const from = (origin) => jar.fetch(path, { method, headers: { ...asUser, origin } });
+      for (const origin of ['https://other.example.org', 'null']) await assertProblem(from(origin), 'FORBIDDEN');
+      assert.ok((await from(app)).ok);
+    }
+  });
+
+  test('is not open to origins that CORS allows without credentials', async () => {
+    await using open = await startGateway({}, { cors: { origins: [app] } });
+    assert.equal(await openSocket(await signedIn('ada'), { origin: app }, [], open), undefined);
+  });
+
+  test('opens WebSockets only from allowed origins, and signing out closes them', async () => {
+    const jar = await signedIn('ada');
+    assert.equal(await openSocket(jar, { origin: 'https://other.example.org' }), undefined);
+    assert.equal(await openSocket(jar, {}), undefined);
+    const closed = once(await openSocket(jar, { origin: publicUrl }), 'close');
+    assert.equal((await jar.fetch('/auth/logout', { method: 'POST', headers: asUser })).status, 204);
+    assert.ok(!jar.cookies.has(sessionCookie));
+    await closed;
+  });
+
+  test('expires, also on open WebSockets', async () => {
+    await using brief = await startGateway({ sessionSeconds: 60 });
+    const jar = await signedIn('ada', brief);
+    const closed = once(await openSocket(jar, { origin: publicUrl }, [], brief), 'close');
+    brief.clock.advance(60_000);
+    await assertProblem(jar.fetch('/web/graphql', { headers: asUser }), 'SIGNED_OUT', /expired/);
+    await closed;
+  });
+
+  test('yields to a token', async () => {
+    const jar = await signedIn('ada');
+    await gateway.fetch('/mobile/v1/topics', { headers: { ...asUser, cookie: jar.header } });
+    assert.equal(
+      gateway.identities.verify(gateway.mobile.received.at(-1).headers['grapevine-identity']).subject,
+      'alice',
+    );
+  });
+
+  test('cannot be altered or made of another cookie', async () => {
+    const jar = await signedIn('ada');
+    const sealed = jar.cookies.get(sessionCookie);
+    await jar.fetch('/auth/login');
+    const [, login] = /login-[\w-]+=([^;]+)/.exec(jar.header);
+    const altered = sealed.replace(/\.(.)([^.]+\.[^.]+)$/, (_, first, rest) => `.${first === 'A' ? 'B' : 'A'}${rest}`);
+    for (const value of [altered, sealed.slice(0, -4), login, 'a.b.c.d.e', '%', '']) {
+      await assertProblem(userAt(gateway, { header: `${sessionCookie}=${value}` }), 'SIGNED_OUT', /invalid/);
+    }
+  });
+
+  test('lasts as long as its key is in the key file', async () => {
+    const keyFile = `${provider.signIn.keyFile}.next`;
+    const next = randomBytes(32).toString('hex');
+    const before = await signedIn('ada');
+    await writeFile(keyFile, `${next}\n${await readFile(provider.signIn.keyFile)}`);
+    await using rotating = await startGateway({ keyFile });
+    assert.equal((await userAt(rotating, before)).status, 200);
+    const since = await signedIn('ada', rotating);
+    await writeFile(`${keyFile}.only`, next);
+    await using rotated = await startGateway({ keyFile: `${keyFile}.only` });
+    assert.equal((await userAt(rotated, since)).status, 200);
+    await assertProblem(userAt(rotated, before), 'SIGNED_OUT');
+  });
+
+  test('makes responses private, also from the cache', async () => {
+    const jar = await signedIn('ada');
+    gateway.mobile.respondWith((_request, response) => {
+      response.writeHead(200, {
+        'cache-control': 'public, max-age=60, s-maxage=600',
+        'cdn-cache-control': 'max-age=9',
+      });
+      response.end();
+    });
+    for (const status of [/fwd=/, /hit/]) {
+      const { headers } = await jar.fetch('/mobile/v1/topics/cached/messages', { headers: asUser });
+      assert.match(headers.get('cache-status'), status);
+      assert.equal(headers.get('cache-control'), 'private, max-age=60');
+      assert.equal(headers.get('cdn-cache-control'), null);
+      assert.match(headers.get('vary'), /cookie/);
+    }
+  });
+});
+
+describe('upstreams can neither read nor set the cookies', () => {
+  const cookie = `a=1; ${sessionCookie}=secret; b=2; __Host-grapevine-login-x=secret`;
+
+  for (const engine of ['proxy', 'dispatch', 'http2']) {
+    test(`with the engine ${engine}, by both versions of HTTP`, async () => {
+      gateway.web.respondWith(echoCookie);
+      const response = await fetch(`${gateway.url}/${engine}`, { headers: { cookie } });
+      assert.deepEqual([await response.text(), response.headers.getSetCookie()], ['a=1; b=2', ['theme=light']]);
+      const client = resources.adopt(new Http2Client(gateway.url), (one) => one.close());
+      const { body, headers } = await client.ask(`/${engine}`, { cookie: cookie.split('; ') });
+      assert.deepEqual([body, headers['set-cookie']], ['a=1; b=2', ['theme=light']]);
+    });
+  }
+
+  test('in the handshake of a WebSocket', async () => {
+    const { header } = await signedIn('ada');
+    gateway.web.upgradeWith((_request, socket) => {
+      const lines = setCookies.map((line) => `Set-Cookie: ${line}\r\n`).join('');
+      socket.end(`HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n${lines}\r\n`);
+    });
+    const head = `Host: x\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nOrigin: ${publicUrl}\r\nCookie: ${header}`;
+    const { text } = await sendRaw(gateway.port, `GET /web/graphql HTTP/1.1\r\n${head}\r\n\r\n`);
+    assert.deepEqual(text.match(/^set-cookie: [^\r]*/gim), ['set-cookie: theme=light']);
+    assert.doesNotMatch(gateway.web.upgrades.at(-1).headers.cookie, /grapevine/);
+  });
+});
