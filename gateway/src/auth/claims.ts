@@ -86,6 +86,8 @@ function grantsFor(claims: Claims, { everyone, grants }: ClaimsConfig): readonly
     const value = claimAt(claims, name);
     // Text may be one value that contains spaces, or several values separated by them.
     for (const one of Array.isArray(value) ? value : new Set([value, ...wordsIn(value)])) {
+      // `String` throws for an object with a member called `toString`.
+      if (typeof one === 'object' && one !== null) continue;
       const key = typeof one === 'string' ? one.normalize('NFC') : String(one);
       if (!Object.hasOwn(scopesByValue, key)) continue;
       for (const scope of scopesByValue[key] ?? []) granted.add(scope);

@@ -32,7 +32,7 @@ export interface VerifiedToken {
  * thousand. This leaves 4 KiB of the 16 KiB for all headers of a request.
  */
 const maxTokenLength = 12_288;
-/** Longer tokens are cached under their hash, so that a full cache of them needs no more memory than one of ours. */
+/** Longer tokens are cached under their hash, so that the cache does not keep them as well as their claims. */
 const maxCacheKeyLength = 1_024;
 /** The cache keeps the claims of a token, so a long one counts as several entries. */
 const charactersPerEntry = 2_048;
@@ -46,10 +46,9 @@ const tokenPattern = /^[\w.~+/-]+=*$/;
 type TokenCredentials = Pick<Credentials, 'tokenKeys' | 'issuerKeys' | 'revocations'>;
 
 /**
- * Verifies bearer tokens (JWT, RFC 7519), each with the keys and rules of the issuer that it names.
- * Valid tokens are cached until they expire, are revoked or the keys change, so
- * that a caller's next request needs a lookup instead of a signature check. Invalid tokens are not cached, because
- * clients can invent any number of them.
+ * Verifies bearer tokens (JWT, RFC 7519), each with the keys and rules of the issuer that it names. Valid tokens are
+ * cached until they expire, are revoked or the keys change, so that a caller's next request needs a lookup instead of a
+ * signature check. Invalid tokens are not cached, because clients can invent any number of them.
  */
 export class TokenVerifier {
   readonly #credentials: TokenCredentials;
@@ -115,11 +114,11 @@ export class TokenVerifier {
     });
     const tokenId = tokenIdOf(claims, issuer);
     const identity = callerOf(claims, issuer);
-    const { exp = 0, iat } = claims;
+    const { exp = Number.NaN, iat } = claims;
+    if (!Number.isFinite(exp)) throw invalidToken('its exp must be a finite number');
     const issuedAtMs = iat === undefined ? undefined : iat * 1_000;
     const revocable = { subject: identity.subject, tokenId, tokenDigest: tokenDigest(token), issuedAtMs };
     rejectRevoked(this.#credentials.revocations, revocable);
-    if (!Number.isFinite(exp)) throw invalidToken('its exp must be a finite number');
     return { identity, revocable, expiresMs: (exp + clockSkewSeconds) * 1_000, keys, keysVersion };
   }
 
