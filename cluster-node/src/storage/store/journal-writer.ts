@@ -1,5 +1,4 @@
-import { closeSync, constants, fstatSync, fsync, openSync, write } from 'node:fs';
-import { stat } from 'node:fs/promises';
+import { closeSync, constants, fstatSync, fsync, openSync, statSync, write } from 'node:fs';
 import { platform } from 'node:os';
 import { basename, join } from 'node:path';
 import { blockBytes, fileBytes, journalNames, paddedLength, recordHeaderBytes, sealRecord } from './journal-format.ts';
@@ -109,10 +108,13 @@ export class JournalWriter {
     return this.#wiped;
   }
 
-  /** Throws if a file of the journal was moved or replaced, because the next start would not find what is written to it. */
-  async requireFiles(): Promise<void> {
+  /**
+   * Throws if a file of the journal was moved or replaced, because the next start would not find what is written to it. Synchronous, because
+   * the system has the names of open files in memory, and a trip to the thread pool costs several times as much as the check.
+   */
+  requireFiles(): void {
     for (const { path, identity } of [this.#active, this.#other]) {
-      if (identityOf(await stat(path)) !== identity)
+      if (identityOf(statSync(path)) !== identity)
         throw new Error(`${basename(path)} was replaced while it was in use.`);
     }
   }

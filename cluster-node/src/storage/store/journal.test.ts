@@ -247,13 +247,13 @@ describe('journal', () => {
 
   test('reports a file that was removed or replaced while in use', async () => {
     const { folder, writer } = await newJournal();
-    await writer.requireFiles();
+    writer.requireFiles();
     const path = join(folder, journalNames[1]);
     const content = readFileSync(path);
     rmSync(path);
-    await assert.rejects(writer.requireFiles(), /ENOENT/);
+    assert.throws(() => writer.requireFiles(), /ENOENT/);
     writeFileSync(path, content);
-    await assert.rejects(writer.requireFiles(), /replaced/);
+    assert.throws(() => writer.requireFiles(), /replaced/);
     writer.close();
   });
 });

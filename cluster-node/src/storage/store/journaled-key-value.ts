@@ -273,7 +273,7 @@ export class JournaledKeyValue implements KeyValueStore {
     this.#waiting = new Batch(transferred);
     this.#waitingBytes = 0;
     try {
-      await this.#journal.requireFiles();
+      this.#journal.requireFiles();
       await this.#database.write([...transferred.changes(), ...positionChanges(position)]);
     } catch (error) {
       throw this.#fail(error);

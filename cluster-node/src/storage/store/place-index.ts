@@ -39,6 +39,8 @@ export class PlaceIndex {
     const prefix = hash.subarray(0, prefixBytes);
     const memtables = [this.#recent, ...this.#flushing.map(({ memtable }) => memtable)];
     const recent = memtables.flatMap((memtable) => memtable.find(prefix));
+    // The filters know only flushed runs, but the records of later ones are still in memory.
+    if (this.#filters?.excludesAll(prefix) === true) return recent.map(placeOf);
     return [...recent, ...findInRuns(reader, this.#index, prefix, this.#filters)].map(placeOf);
   }
 

@@ -41,6 +41,7 @@ test('filters never hide a record, whenever they are extended during merges', as
       const seq = random.below(size);
       const found = findInRuns(data, index, hashOf(seq), filters).map((record) => placeOf(record).seq);
       assert.ok(found.includes(seq), `${seq} of ${size}`);
+      assert.equal(filters.excludesAll(hashOf(seq)), false, `${seq} of ${size}`);
     }
   });
 });
@@ -60,6 +61,8 @@ test('complete filters exclude nearly every run that does not have a record', as
   assert.equal(excluded(), 0);
   for (let steps = 0; steps < 10; steps++) filters.extend(data);
   assert.ok(excluded() > 0.97, `${excluded()}`);
+  const absent = Array.from({ length: 1_000 }, (_, i) => hashOf(1e6 + i));
+  assert.ok(absent.filter((prefix) => filters.excludesAll(prefix)).length > 900);
   filters.clear();
   assert.equal(excluded(), 0);
 });

@@ -27,6 +27,8 @@ export class RunFilters {
   #filters = new Map<number, RunFilter>();
   /** Whether chunks may be missing in the filters. */
   #isBehind = true;
+  /** Whether every run has a filter, as opposed to only those that fit into `maxBytes`. */
+  #coversAllRuns = false;
 
   constructor(index: number) {
     this.#index = index;
@@ -36,6 +38,13 @@ export class RunFilters {
   excludes({ id, end }: SortedRun, prefix: Uint8Array): boolean {
     const filter = this.#filters.get(id);
     return filter !== undefined && filter.next >= end && !mayContain(filter.bits, prefix);
+  }
+
+  /** Whether no run has a record that starts with `prefix`. False if that is unknown. Needs no manifest, which would have to be read. */
+  excludesAll(prefix: Uint8Array): boolean {
+    if (this.#isBehind || !this.#coversAllRuns) return false;
+    for (const { bits } of this.#filters.values()) if (mayContain(bits, prefix)) return false;
+    return true;
   }
 
   /** Records that runs were added or merged. */
@@ -64,6 +73,7 @@ export class RunFilters {
     }
     this.#filters = filters;
     this.#isBehind = left === 0;
+    this.#coversAllRuns = filters.size === runs.length;
   }
 
   clear(): void {
