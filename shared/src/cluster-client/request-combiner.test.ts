@@ -169,22 +169,38 @@ test('a node that does not respond delays later publishes only briefly', async (
   await Promise.all(responses);
 });
 
-test('a large request holds back the next one for a millisecond per publish, up to 25, unless the next one is full', async () => {
-  for (const [first, next, waitMs] of [
-    [15, 1, 15],
-    [100, 1, 25],
-    [100, 300, 5],
+test('after a large request, the next one waits a millisecond for each of its publishes, from 5 to 15, unless it was full', async () => {
+  for (const [publishes, waitMs] of [
+    [2, 5],
+    [10, 10],
+    [100, 15],
+    [300, 5],
   ] as const) {
     const { queue, sent, clock } = openQueue();
-    const responses = Array.from({ length: first }, () => queue.request(publishOf('ann')));
+    const responses = Array.from({ length: publishes }, () => queue.request(publishOf('ann')));
     await nth(sent, 0);
-    responses.push(...Array.from({ length: next }, () => queue.request(publishOf('bob'))));
-    while (sent.length === 1 && clock.monotonicMs() < 1_000) clock.advance(1);
-    assert.equal(clock.monotonicMs(), waitMs);
-    clock.advance(25);
+    responses.push(queue.request(publishOf('bob')));
+    clock.advance(waitMs - 1);
+    assert.equal(sent.length, 1);
+    clock.advance(1);
+    assert.equal(sent.length, 2);
     for (const { request, respond } of sent) respond(respondTo(request));
     await Promise.all(responses);
   }
+});
+
+test('a single publish after a large request is sent immediately once that wait has passed', async () => {
+  const { queue, sent, clock } = openQueue();
+  const many = Array.from({ length: 100 }, () => queue.request(publishOf('ann')));
+  const first = await nth(sent, 0);
+  first.respond(respondTo(first.request));
+  await Promise.all(many);
+  await eventLoopRound();
+  clock.advance(15);
+  const single = queue.request(publishOf('bob'));
+  const second = await nth(sent, 1);
+  second.respond(respondTo(second.request));
+  assert.equal((await single).body, 'bob');
 });
 
 test('a failed request fails all of its publishes, and an error of the whole request is the response to each', async () => {

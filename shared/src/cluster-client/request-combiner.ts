@@ -13,12 +13,12 @@ import { NodeFailure } from './node-failure.ts';
  * Longest time in milliseconds for which a publish waits for others. A request in progress usually takes less, but one that
  * waits for distant nodes must not delay the next.
  */
-const maxWaitMs = 5;
+const usualWaitMs = 5;
 /**
- * A large request holds back the next one for a millisecond per publish in it, and for this many at most. A busy node needs longer than
- * `maxWaitMs`, and more requests would only make it busier.
+ * After a larger request, publishes wait up to a millisecond for each one that it had, and this many at most. So the wait grows only
+ * above 1,000 publishes a second, where signing and flushing a segment every few milliseconds would keep the nodes busy.
  */
-const maxBusyMs = 25;
+const longestWaitMs = 15;
 /** Milliseconds after which a request counts as slow. On a busy machine, requests often take tens of milliseconds. */
 const slowMs = 50;
 /**
@@ -66,13 +66,13 @@ export class RequestCombiner {
   readonly #clock: Clock;
   readonly #combination: Combination;
   #waiting: Waiting[] = [];
-  /** The requests in progress, oldest first, and how many each combines. */
-  readonly #underWay = new Set<{ readonly startedMs: number; readonly size: number }>();
+  /** Start times of the requests in progress, oldest first. */
+  readonly #underWay = new Set<{ readonly startedMs: number }>();
   /** How many were combined in the request that ended last, and when it ended. */
   #lastSize = 1;
   #lastEndMs = Number.NEGATIVE_INFINITY;
-  /** Whether the first of the waiting requests has waited for `maxWaitMs`. */
-  #isOverdue = false;
+  /** How long the next request may wait. */
+  #waitMs = usualWaitMs;
   #timer: Timer | undefined;
   #immediate: NodeJS.Immediate | undefined;
 
@@ -116,22 +116,7 @@ export class RequestCombiner {
 
   #sendSoon(): void {
     if (this.#isGroupComplete) this.#immediate ??= setImmediate(() => this.#sendWaiting());
-    else this.#timer ??= this.#clock.setTimer(() => this.#sendUnlessBusy(), maxWaitMs);
-  }
-
-  #sendUnlessBusy(): void {
-    this.#timer = undefined;
-    this.#isOverdue = true;
-    if (this.#isBusy) this.#sendSoon();
-    else this.#sendWaiting();
-  }
-
-  /** Whether a large request is in progress for which the next one, which still has room, should wait longer. */
-  get #isBusy(): boolean {
-    const [oldest] = this.#underWay;
-    if (oldest === undefined || !this.#combination.waitsForGroup || this.#fitting() < this.#waiting.length)
-      return false;
-    return this.#clock.monotonicMs() - oldest.startedMs < Math.min(oldest.size, maxBusyMs);
+    else this.#timer ??= this.#clock.setTimer(() => this.#sendWaiting(), this.#waitMs);
   }
 
   /**
@@ -140,18 +125,20 @@ export class RequestCombiner {
    */
   get #isGroupComplete(): boolean {
     if (this.#underWay.size > 0) return false;
-    if (!this.#combination.waitsForGroup || this.#isOverdue) return true;
-    return this.#waiting.length >= this.#lastSize || this.#clock.monotonicMs() - this.#lastEndMs >= maxWaitMs;
+    if (!this.#combination.waitsForGroup) return true;
+    return this.#waiting.length >= this.#lastSize || this.#clock.monotonicMs() - this.#lastEndMs >= this.#waitMs;
   }
 
   #sendWaiting(): void {
     this.#timer?.close();
     this.#timer = undefined;
     this.#immediate = undefined;
-    this.#isOverdue = false;
     if (this.#waiting.length === 0) return;
-    const next = this.#waiting.splice(0, this.#fitting());
-    const request = { startedMs: this.#clock.monotonicMs(), size: next.length };
+    const next = this.#take();
+    // If some did not fit, waiting longer would not make the requests larger.
+    const mayGrow = this.#combination.waitsForGroup && this.#waiting.length === 0;
+    this.#waitMs = mayGrow ? Math.min(Math.max(next.length, usualWaitMs), longestWaitMs) : usualWaitMs;
+    const request = { startedMs: this.#clock.monotonicMs() };
     this.#underWay.add(request);
     void this.#deliver(next).then(() => {
       this.#underWay.delete(request);
@@ -163,14 +150,14 @@ export class RequestCombiner {
     if (this.#waiting.length > 0) this.#sendSoon();
   }
 
-  /** Returns how many of the waiting requests fit into one. */
-  #fitting(): number {
+  /** Removes and returns the requests that are sent next. */
+  #take(): Waiting[] {
     let length = 0;
     const tooMany = this.#waiting.findIndex(({ request }, i) => {
       length += lengthInBatch(request);
       return i > 0 && (i === this.#combination.maxItems || length > maxLength);
     });
-    return tooMany === -1 ? this.#waiting.length : tooMany;
+    return this.#waiting.splice(0, tooMany === -1 ? this.#waiting.length : tooMany);
   }
 
   /** Never rejects. */
