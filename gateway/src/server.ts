@@ -12,6 +12,7 @@ import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import type { Tracing } from '@grapevine/shared/telemetry/tracing/tracing.ts';
 import type { Logger } from 'pino';
 import type { Registry } from 'prom-client';
+import { exposeFailedParts } from './admin/composition-metrics.ts';
 import {
   exposeCache,
   exposeCredentials,
@@ -53,6 +54,7 @@ import { authenticate } from './steps/authenticate.ts';
 import { authorize } from './steps/authorize.ts';
 import { bodyLimit } from './steps/body-limit.ts';
 import { cacheResponses } from './steps/cache.ts';
+import { compose, confinePart } from './steps/compose.ts';
 import { cors } from './steps/cors.ts';
 import { Drain } from './steps/drain.ts';
 import { forward } from './steps/forward.ts';
@@ -222,6 +224,7 @@ interface SharedParts {
   readonly pipelining: Pipelining;
   readonly drain: Drain;
   readonly requestMetrics: GatewayMetrics;
+  readonly countFailedPart: ReturnType<typeof exposeFailedParts>;
   readonly fleet: UpstreamFleet;
   readonly discovery: Discovery;
   readonly revocations: FollowedRevocations;
@@ -256,6 +259,7 @@ function createSharedParts(
     pipelining: new Pipelining(),
     drain: new Drain(),
     requestMetrics: new GatewayMetrics(metrics),
+    countFailedPart: exposeFailedParts(metrics),
     fleet: new UpstreamFleet({ clock, random, tls, signIdentity: () => signer.sign(gatewayItself) }),
     discovery: new Discovery(logger),
     revocations: new FollowedRevocations({ sign: (identity) => signer.sign(identity), clock, logger }),
@@ -335,23 +339,10 @@ async function openGeneration(
     shared.loads.acquire(JSON.stringify(config.load), () => new LoadLimits(config.load)),
   ).value;
 
-  const steps = [
-    shared.pipelining.step,
-    shared.drain.step,
-    health(config.healthPath, () =>
-      shared.drain.draining ? { status: 'draining' } : readinessOf(upstreams.status(), shared.revocations.isIncomplete),
-    ),
-    traceRequest(tracing),
-    requestId(random),
-    accessLog(logger, shared.requestMetrics, clock),
-    securityHeaders(config.tls?.hstsSeconds ?? 0),
-    ipAccess(config.ipAccess),
-    wellFormed(),
-    identityKeys(dependencies.edgeKeys, ownServices),
-    cors(config.cors),
-    signInParts &&
-      serveSignIn(signInParts, { byAddress, bySignIn: limiter('sign-in', signInParts.config.rate) }, logger),
-    matchRoute(routes),
+  const trace = traceRequest(tracing);
+  const log = accessLog(logger, shared.requestMetrics, clock);
+  const match = matchRoute(routes);
+  const admission = [
     bodyLimit(config.maxBodyBytes),
     limitAddress(byAddress),
     authenticate(tokens, apiKeys, streams, signInParts?.gate),
@@ -363,8 +354,30 @@ async function openGeneration(
       costPerRequest: rateLimit.costPerRequest,
     }),
     limitRoute(byRoute),
-    cacheResponses(cache, forwarder, clock),
-    forward(forwarder, clock),
+  ].filter((step) => step !== undefined);
+  const forwarding = [cacheResponses(cache, forwarder, clock), forward(forwarder, clock)];
+  // The parts of a composed route pass the same steps as a client's request, except those about its connection.
+  const partApp = createEdgeApp([trace, log, match, confinePart(), ...admission, ...forwarding], problemSender(logger));
+  const steps = [
+    shared.pipelining.step,
+    shared.drain.step,
+    health(config.healthPath, () =>
+      shared.drain.draining ? { status: 'draining' } : readinessOf(upstreams.status(), shared.revocations.isIncomplete),
+    ),
+    trace,
+    requestId(random),
+    log,
+    securityHeaders(config.tls?.hstsSeconds ?? 0),
+    ipAccess(config.ipAccess),
+    wellFormed(),
+    identityKeys(dependencies.edgeKeys, ownServices),
+    cors(config.cors),
+    signInParts &&
+      serveSignIn(signInParts, { byAddress, bySignIn: limiter('sign-in', signInParts.config.rate) }, logger),
+    match,
+    ...admission,
+    compose(routes, config.deadlineMs, { app: partApp, countFailure: shared.countFailedPart }),
+    ...forwarding,
   ].filter((step) => step !== undefined);
   const parts = { config, routes, upstreams, rates, load, cache, credentials };
   return new Generation(parts, createEdgeApp(steps, problemSender(logger)), resources.move());

@@ -1,4 +1,5 @@
 import { allRoutes, type RouteLists } from './all-routes.ts';
+import { placeholder } from './compose-schema.ts';
 import type { GatewayRouteConfig } from './route-schema.ts';
 
 /** A problem with its path in the gateway's configuration. */
@@ -11,7 +12,10 @@ interface RouteProblem {
 export function* routeProblems(config: RouteLists & { readonly upstreams: object }): Generator<RouteProblem> {
   const names = new Map<string, keyof RouteLists>();
   for (const list of ['routes', 'extraRoutes'] as const) {
-    for (const [index, { name, upstream, optional }] of config[list].entries()) {
+    for (const [index, route] of config[list].entries()) {
+      const { name, upstream, optional } = route;
+      for (const { path, message } of compositionProblems(route, config))
+        yield { path: [list, index, ...path], message };
       const takenIn = names.get(name);
       if (takenIn !== undefined) {
         const message =
@@ -31,6 +35,39 @@ export function* routeProblems(config: RouteLists & { readonly upstreams: object
     }
   }
   yield* hiddenRoutes(config);
+}
+
+/** Options that say how requests are forwarded. For a part, those of its own route apply. */
+function forwardingOptions(route: GatewayRouteConfig): readonly string[] {
+  const { cache, webSockets, longPoll, rewrite, timeoutMs, hedgeAfterMs } = route;
+  const { set, remove } = route.requestHeaders;
+  const isSet = {
+    ...{ cache, webSockets, longPoll, rewrite, timeoutMs, hedgeAfterMs },
+    requestHeaders: Object.keys(set).length + remove.length,
+    keepHeaders: route.keepHeaders.length,
+    claimHeaders: Object.keys(route.claimHeaders).length,
+  };
+  return Object.entries(isSet).flatMap(([option, value]) => (value ? [option] : []));
+}
+
+/** Returns the problems of a composed route, with their paths within it. */
+function* compositionProblems(route: GatewayRouteConfig, config: RouteLists): Generator<RouteProblem> {
+  if (route.compose === undefined) return;
+  for (const option of forwardingOptions(route)) {
+    yield { path: [option], message: 'has no effect on a composed route; set it on the routes of the parts' };
+  }
+  for (const [name, part] of Object.entries(route.compose)) {
+    const path = ['compose', name, 'path'];
+    for (const [written] of part.path.matchAll(placeholder)) {
+      if (written.startsWith('{query.') || route.path.includes(written)) continue;
+      yield { path, message: `${route.path} has no ${written}; a parameter of the query is written {query.name}` };
+    }
+    const [partPath = ''] = part.path.split('?');
+    const target = allRoutes(config).find((one) => one.methods.includes('GET') && coversPath(one.path, partPath));
+    if (target?.upstream !== undefined) continue;
+    const found = target === undefined ? 'no route has this path' : `the route ${target.name} has no upstream`;
+    yield { path, message: `${found}; expected the path of a route that forwards GET` };
+  }
 }
 
 /** Extra routes that no request can reach. Their scopes would seem to protect a path, and would not. */
@@ -53,7 +90,8 @@ function hides(first: GatewayRouteConfig, second: GatewayRouteConfig): boolean {
   return second.methods.every((method) => methods.includes(method)) && coversPath(first.path, second.path);
 }
 
-function coversPath(first: string, second: string): boolean {
+/** Whether the pattern `first` matches every path that `second` stands for. */
+export function coversPath(first: string, second: string): boolean {
   const outer = first.split('/');
   const inner = second.split('/');
   for (const [position, segment] of outer.entries()) {

@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { isOwnScope } from '../identity/own-scopes.ts';
 import { scopes } from '../identity/scopes.ts';
+import { compose } from './compose-schema.ts';
 
 /** Each request is compared with the routes in order, so their number is limited. */
 const maxRoutes = 256;
@@ -97,6 +98,7 @@ const routeSchema = z
       .max(512)
       .optional()
       .describe('Redirects to this path with 302; use instead of `upstream`.'),
+    compose,
     engine: z
       .enum(['proxy', 'dispatch', 'http2'])
       .default('proxy')
@@ -209,8 +211,16 @@ const routeSchema = z
       .optional()
       .describe('Marks the route as deprecated.'),
   })
-  .refine((route) => (route.upstream === undefined) !== (route.redirect === undefined), {
-    error: 'expected either upstream or redirect',
+  .refine((route) => [route.upstream, route.redirect, route.compose].filter(Boolean).length === 1, {
+    error: 'expected either upstream or redirect or compose',
+  })
+  // A composed route only reads.
+  .overwrite((route) =>
+    route.compose === undefined ? route : { ...route, methods: route.methods.filter((one) => one === 'GET') },
+  )
+  .refine((route) => route.compose === undefined || route.methods.length > 0, {
+    path: ['methods'],
+    error: 'expected GET, because a composed route only reads',
   })
   .refine((route) => route.redirect === undefined || route.scopes === 'public', {
     path: ['scopes'],

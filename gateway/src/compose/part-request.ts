@@ -1,0 +1,36 @@
+import type { IncomingHttpHeaders } from 'node:http';
+import type { Socket } from 'node:net';
+import { Readable } from 'node:stream';
+import { type EdgeRequest, RequestContext } from '../request-context.ts';
+
+/** Headers about the client's body, protocol, or copy of the composed response. They do not apply to a part. */
+const notInherited = /^(?:content-|if-|grpc-|connect-|sec-websocket-)|^(?:range|expect|transfer-encoding|upgrade)$/;
+const noBody = Readable.from([]);
+
+/** The request for one part: a GET from the same client, with the same credentials. The steps check them again for its route. */
+export class PartRequest implements EdgeRequest {
+  readonly context = new RequestContext();
+  readonly method = 'GET';
+  readonly rawHeaders = [];
+  readonly body = noBody;
+  readonly hasOpenBody = false;
+  readonly complete = true;
+  readonly httpVersion: string;
+  readonly headers: IncomingHttpHeaders;
+  readonly socket: Socket;
+  /** Path and query as configured, with placeholders. */
+  readonly template: string;
+  url: string;
+
+  constructor({ context, headers, httpVersion, socket }: EdgeRequest, template: string, url: string) {
+    this.context.requestId = context.requestId;
+    this.context.address = context.address;
+    this.context.scheme = context.scheme;
+    const inherited = Object.entries(headers).filter(([name]) => !notInherited.test(name));
+    this.headers = { ...Object.fromEntries(inherited), accept: 'application/json', 'accept-encoding': 'identity' };
+    this.httpVersion = httpVersion;
+    this.socket = socket;
+    this.template = template;
+    this.url = url;
+  }
+}

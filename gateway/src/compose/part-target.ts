@@ -1,0 +1,47 @@
+import { placeholder } from '@grapevine/shared/config/compose-schema.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { pathOf, pathSegments } from '../routes/request-target.ts';
+
+/** Decoded values, by the names of their placeholders. */
+export type Parameters = ReadonlyMap<string, string>;
+
+/** Encoding can triple a value, and many servers reject longer request lines. */
+const maxTargetLength = 8_000;
+
+/** Returns the parameters of a request that matches the path `pattern`. Of a repeated query parameter, the first counts. */
+export function parametersOf(pattern: string, target: string): Parameters {
+  const parameters = new Map<string, string>();
+  const segments = pathSegments(target);
+  for (const [position, segment] of pattern.split('/').slice(1).entries()) {
+    if (segment.startsWith('{')) parameters.set(segment.slice(1, -1), segments[position] ?? '');
+  }
+  for (const [name, value] of new URLSearchParams(target.slice(pathOf(target).length))) {
+    if (!parameters.has(`query.${name}`)) parameters.set(`query.${name}`, value);
+  }
+  return parameters;
+}
+
+/**
+ * Fills in a part's path and query. Values are percent-encoded, so each stays within its segment or query parameter. A query parameter
+ * without its value is left out. Throws `BAD_REQUEST` for a value that the path cannot take.
+ */
+export function partTarget(template: string, parameters: Parameters): string {
+  const [path = '', query] = template.split('?');
+  const filledPath = path.replace(placeholder, (_, name: string) => segmentValue(name, parameters));
+  const pairs = (query?.split('&') ?? [])
+    .filter((pair) => pair.matchAll(placeholder).every(([, name = '']) => parameters.has(name)))
+    .map((pair) => pair.replace(placeholder, (_, name: string) => encodeURIComponent(parameters.get(name) ?? '')));
+  const target = pairs.length === 0 ? filledPath : `${filledPath}?${pairs.join('&')}`;
+  if (target.length <= maxTargetLength) return target;
+  throw new GrapevineError('BAD_REQUEST', `The parameters make a URL of more than ${maxTargetLength} characters.`);
+}
+
+function segmentValue(name: string, parameters: Parameters): string {
+  const value = parameters.get(name) ?? '';
+  if (value === '') throw new GrapevineError('BAD_REQUEST', `The parameter ${name} is missing or empty.`);
+  // Some servers decode slashes first, and then resolve dot segments.
+  if (value.split('/').some((piece) => piece === '.' || piece === '..')) {
+    throw new GrapevineError('BAD_REQUEST', `The parameter ${name} contains a dot segment.`);
+  }
+  return encodeURIComponent(value);
+}
