@@ -25,6 +25,18 @@ test('token prints only a token, which has the requested claims', async () => {
   );
 });
 
+test('a token for own services has further claims, and no scope of Grapevine unless it is named', async () => {
+  await using folder = await temporaryFolder();
+  await makeMissingSecrets(`${folder.path}/secrets`, systemRandom);
+  const claimsOf = async (...options: string[]) =>
+    decodeJwt(
+      (await runCommand(['token', '--data-dir', folder.path, '--own-scope', 'a:read', ...options])).stdout.trim(),
+    );
+  const { scope, name, sum } = await claimsOf('--claim', 'name=Ada', '--claim', 'sum=1+1=2');
+  assert.deepEqual([scope, name, sum], ['a:read', 'Ada', '1+1=2']);
+  assert.equal((await claimsOf('--scope', 'cluster:read')).scope, 'cluster:read a:read');
+});
+
 test('--json prints tokens and keys with their id and expiry', async () => {
   await using folder = await temporaryFolder();
   await makeMissingSecrets(`${folder.path}/secrets`, systemRandom);

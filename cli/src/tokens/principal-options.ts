@@ -22,10 +22,13 @@ export function addPrincipalOptions(command: Command): Command {
         .argParser(parseScopeList)
         .default(['messages:read', 'messages:write'], 'messages:read messages:write'),
     )
-    .option(
-      '--own-scope <scopes>',
-      'scopes for your own services, separated by spaces, such as orders:read',
-      parseOwnScopes,
+    .addOption(
+      new Option(
+        '--own-scope <scopes>',
+        'scopes for your own services, such as orders:read; --scope then has no default',
+      )
+        .argParser(parseOwnScopes)
+        .implies({ scope: [] }),
     )
     .option('--subject <name>', 'principal; becomes the author of what it publishes', parseSubject, 'cli');
 }
