@@ -1,5 +1,4 @@
 import { z } from 'zod';
-import { isGrantedScope } from './scopes.ts';
 
 /** A scope of OAuth (RFC 6749 section 3.3). */
 const scopeToken = /^[\x21\x23-\x5b\x5d-\x7e]{1,256}$/;
@@ -8,7 +7,7 @@ const reserved = /^(messages|queues|cluster):/;
 
 /** Whether `text` is a scope for the operator's own services. Only routes and those services give it a meaning. */
 export function isOwnScope(text: string): boolean {
-  return scopeToken.test(text) && !reserved.test(text) && !isGrantedScope(text);
+  return scopeToken.test(text) && !reserved.test(text);
 }
 
 export const ownScopeSchema = z
