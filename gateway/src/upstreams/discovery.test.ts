@@ -26,8 +26,8 @@ test('several names are resolved in parallel', async () => {
   using leases = new DisposableStack();
   const upstreams = { web: byDns('web.test', dns), mobile: byDns('mobile.test', dns) };
   const sources = await new Discovery(log).acquireAll(upstreams, leases);
-  assert.deepEqual(sources.get('web')?.urls(), ['http://127.0.0.1:8080']);
-  assert.deepEqual(sources.get('mobile')?.urls(), ['http://127.0.0.2:8080']);
+  assert.deepEqual(sources.get('web')?.instances.urls(), ['http://127.0.0.1:8080']);
+  assert.deepEqual(sources.get('mobile')?.instances.urls(), ['http://127.0.0.2:8080']);
 });
 
 test('an invalid file is rejected, whatever the others contain', async () => {
@@ -58,7 +58,7 @@ describe('a list with a link-local address changes nothing', () => {
     await writeFile(`${path}.new`, `127.0.0.2:8080\n${linkLocal}\n`);
     await rename(`${path}.new`, path);
     await until('the list is refused', () => isRefused(lines), 60_000);
-    assert.deepEqual(sources.get('web')?.urls(), ['http://127.0.0.1:8080']);
+    assert.deepEqual(sources.get('web')?.instances.urls(), ['http://127.0.0.1:8080']);
   });
 
   test('in SRV records', async () => {
@@ -71,6 +71,6 @@ describe('a list with a link-local address changes nothing', () => {
     const sources = await new Discovery(log).acquireAll({ web }, leases);
     dns.zone = new Map([[name, ['127.0.0.2:8080', linkLocal]]]);
     await until('the list is refused', () => isRefused(lines), 60_000);
-    assert.deepEqual(sources.get('web')?.urls(), ['http://127.0.0.1:8080']);
+    assert.deepEqual(sources.get('web')?.instances.urls(), ['http://127.0.0.1:8080']);
   });
 });
