@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import { connect } from 'node:http2';
+import { text } from 'node:stream/consumers';
 import { after, before, test } from 'node:test';
 import { brotliCompressSync, gzipSync } from 'node:zlib';
 import { startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
@@ -169,6 +171,19 @@ test('each part passes the permissions of its own route', async () => {
 test('each part passes the rate limit and the breaker of its own route', async () => {
   await until('one part is over the rate', async () => (await get('/twice')).missing.b?.code === 'RATE_LIMITED');
   await until('the breaker opens', async () => (await get('/breaking')).missing.one.code === 'UNAVAILABLE');
+});
+
+test('parts belong to the trace and the log of their request, also by HTTP/2', async (t) => {
+  const session = connect(gateway.url);
+  t.after(() => session.destroy());
+  const traceparent = `00-${'a'.repeat(32)}-${'b'.repeat(16)}-01`;
+  const headers = { authorization: `Bearer ${await gateway.token()}`, traceparent, 'x-request-id': 'screen-1' };
+  const body = await text(session.request({ ':path': '/parameters/traced', ...headers }));
+  assert.equal(JSON.parse(body).data.user, '/app/users/traced?fixed=1');
+  assert.equal(gateway.web.received.at(-1).headers.traceparent, traceparent);
+  const loggedRoutes = () => gateway.logs.filter(({ requestId }) => requestId === 'screen-1').map(({ route }) => route);
+  await until('both are logged', () => loggedRoutes().length === 2);
+  assert.deepEqual(loggedRoutes(), ['users', 'parameters']);
 });
 
 test('parts use the cache of their route; the composed response is not cached', async () => {

@@ -19,6 +19,14 @@ gateway:
       scopes: authenticated
       webSockets: true
       longPoll: true
+    - name: overview
+      path: /overview/{room}
+      scopes: authenticated
+      deadlineMs: 2000
+      compose:
+        orders: {path: /orders}
+        unread: {path: '/mobile/v1/topics/rooms%2F{room}/count?after={query.after}', optional: true}
+        queues: {path: /mobile/v1/queues, optional: true}
     - name: pages
       path: /**
       upstream: shop

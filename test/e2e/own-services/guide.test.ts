@@ -32,6 +32,8 @@ async function copyExamples(): Promise<void> {
   for (const name of await readdir(examples)) {
     const text = (await readFile(join(examples, name), 'utf8'))
       .replace('grapevine/server', server)
+      // Tests share the machine with other programs.
+      .replace('deadlineMs: 2000', 'deadlineMs: 60000')
       .replace(/\b(3000|4001|4002)\b/g, (port) => ports[port]);
     await writeFile(join(folder, name), text);
   }
