@@ -10,7 +10,7 @@ import { revocations } from './revocations-schema.ts';
 import { routeProblems } from './route-problems.ts';
 import { routeList } from './route-schema.ts';
 import { signIn } from './sign-in-schema.ts';
-import { upstream, upstreamTls } from './upstream-schema.ts';
+import { healthCheckPath, upstream, upstreamTls } from './upstream-schema.ts';
 
 const rate = (perSecond: number, burst: number) =>
   z
@@ -272,12 +272,9 @@ export const gateway = z
       .prefault({}),
     healthCheck: z
       .strictObject({
-        path: z
-          .string()
-          .regex(/^\/[\x21-\x7e]*$/)
-          .max(512)
+        path: healthCheckPath
           .default('/readyz')
-          .describe('Path for health checks of upstream instances; any status below 400 means healthy.'),
+          .describe('Path for health checks of upstreams without their own; any status below 400 means healthy.'),
         intervalMs: z
           .int()
           .min(100)
