@@ -137,6 +137,7 @@ export class ClusterNode implements NodeFacade, Stoppable {
     this.revocations = new Revocations(parts.revocations, {
       write: (record, concern) => this.#writeRecord(record, concern),
       members: () => this.members(),
+      isFarBehind: () => this.catchUp() !== null || (!this.replica.hasJoined && views.count() === 0),
       clock: parts.clock,
     });
     this.#publisher = new Publisher({

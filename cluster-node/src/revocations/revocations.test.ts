@@ -11,7 +11,8 @@ const { signal } = new AbortController();
 const hourMs = 3_600_000;
 
 /** A node whose logs are lists of entries. */
-function node(clock = new ManualClock()) {
+function node({ isFarBehind = false } = {}) {
+  const clock = new ManualClock();
   const logged = new LoggedRevocations();
   const entries = [];
   const append = (origin, record) => {
@@ -26,7 +27,7 @@ function node(clock = new ManualClock()) {
   const add = (origin, id, kind = 'token', author = 'operator') =>
     append(origin, revocationRecord(author, { kind, id, expiresMs: clock.wallMs() + hourMs }));
   return {
-    revocations: new Revocations(logged, { write, members: () => [], clock }),
+    revocations: new Revocations(logged, { write, members: () => [], isFarBehind: () => isFarBehind, clock }),
     logged,
     entries,
     add,
@@ -64,6 +65,10 @@ test('a follower that changes between nodes misses no revocation that arrives la
   const second = await follow(all, first.position);
   assert.deepEqual(idsIn(second), ['a2']);
   assert.deepEqual(await follow(some, second.position), { ...second, items: [] });
+});
+
+test('a node that is far behind sends followers elsewhere', async () => {
+  await assert.rejects(follow(node({ isFarBehind: true }), {}), { code: 'NOT_YET' });
 });
 
 test('a waiting follower gets the next revocation', async () => {

@@ -27,6 +27,8 @@ interface RevocationPorts {
   /** Appends a record to the node's log. */
   write(record: EntryDraft, concern: WriteConcern): Promise<PublishOutcome>;
   members(): readonly Member[];
+  /** Whether the node may lack old revocations, as it does with a new disk. */
+  isFarBehind(): boolean;
   readonly clock: Clock;
 }
 
@@ -62,8 +64,12 @@ export class Revocations {
     return { items: newestFirst.slice(0, limit), total: matching.length };
   }
 
-  /** Returns the revocations that follow `after`. If there are none, waits for the next one, for `waitMs` or until `signal` is aborted. */
+  /**
+   * Returns the revocations that follow `after`. If there are none, waits for the next one, for `waitMs` or until `signal` is aborted. Throws
+   * `NOT_YET` while the node is far behind, because a gateway would take its list for the whole one.
+   */
   async follow({ after, waitMs }: FollowRequest, signal: AbortSignal): Promise<FollowResponse> {
+    if (this.#ports.isFarBehind()) throw new GrapevineError('NOT_YET', 'This node is catching up with the others.');
     const read = (): FollowResponse => this.#logged.after(after, pageSize, this.#ports.clock.wallMs());
     const page = read();
     if (page.items.length > 0 || waitMs === 0 || signal.aborted || this.#waiting.size >= maxWaiting) return page;

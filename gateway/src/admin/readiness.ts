@@ -13,11 +13,11 @@ export interface Readiness {
  * clients.
  */
 export function readinessOf(upstreams: readonly UpstreamStatus[], lacksRevocations: boolean): Readiness {
-  if (lacksRevocations) return { status: 'starting', reason: 'No BFF has sent the revocations of the cluster yet.' };
   for (const { name, instances } of upstreams) {
     const reason = instances[0]?.distrust;
     if (reason === undefined || instances.some(({ distrust }) => distrust === undefined)) continue;
     return { status: 'distrusted', reason: `${name}: ${reason}` };
   }
+  if (lacksRevocations) return { status: 'starting', reason: 'No BFF has sent the revocations of the cluster yet.' };
   return { status: 'ready' };
 }
