@@ -2,8 +2,8 @@
 import process from 'node:process';
 import v8 from 'node:v8';
 
-/** In MiB. With the default of 16, the process takes 40 MB more after some load. */
-const semiSpace = '--max-semi-space-size=4';
+/** In MiB. From 4 to 16, each doubling saves a busy process 8 % of its processor time. With 16, it takes 17 MB more than with 8. */
+const semiSpace = '--max-semi-space-size=8';
 /** Collects garbage when the heap has grown by this much. Otherwise it may double or triple first. */
 const growth = '--heap-growing-percent=40';
 
