@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { connect } from 'node:http2';
+import { createConnection } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { after, before, test } from 'node:test';
 import { brotliCompressSync, gzipSync } from 'node:zlib';
@@ -118,11 +119,12 @@ test('a client that leaves cancels the parts', async () => {
     open++;
     response.once('close', () => open--);
   });
-  const client = new AbortController();
-  const response = gateway.fetch('/waiting/user', { signal: client.signal, headers: { 'x-leaves': '1' } });
+  const client = createConnection(gateway.port, '127.0.0.1');
+  client.write(
+    `GET /waiting/user HTTP/1.1\r\nhost: a\r\nauthorization: Bearer ${await gateway.token()}\r\nx-leaves: 1\r\n\r\n`,
+  );
   await until('both parts have arrived', () => open === 2);
-  client.abort();
-  await assert.rejects(response);
+  client.resetAndDestroy();
   await until('both parts are cancelled', () => open === 0);
 });
 

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
-import { startRecordingUpstream } from '@grapevine/gateway/testing/recording-upstream.ts';
-import { startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
+import { until } from '@grapevine/test/fixtures/until.ts';
 import { Server, ServerCredentials, status } from '@grpc/grpc-js';
-import { until } from '../fixtures/until.ts';
+import { startRecordingUpstream } from '../testing/recording-upstream.ts';
+import { startRunningGateway } from '../testing/running-gateway.ts';
 
 async function start(t, upstreams) {
   const healthCheck = { intervalMs: 100, timeoutMs: 60_000, unhealthyAfter: 1 };
