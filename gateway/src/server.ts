@@ -323,12 +323,16 @@ async function openGeneration(
     gate: new SessionGate(signIn.sessions, signIn.config.publicUrl, config.cors),
     revocations: shared.revocations,
     clock,
+    byAddress,
+    bySignIn: limiter('sign-in', signIn.config.rate),
   };
   const { maxKeys } = rateLimit;
   const makeApiKeyRates = (): ApiKeyRates => new ApiKeyRates(maxKeys, openPoints);
   const byApiKey = resources.use(shared.apiKeyRates.acquire(String(maxKeys), makeApiKeyRates)).value;
   const rates = (): readonly RateStatus[] =>
-    [byAddress, byPrincipal, ...byApiKey.limiters, ...byRoute.values()].map((limiter) => limiter.status());
+    [byAddress, byPrincipal, ...byApiKey.limiters, ...byRoute.values(), signInParts?.bySignIn].flatMap(
+      (limiter) => limiter?.status() ?? [],
+    );
   const forwarder = new Forwarder(upstreams, identitySigning(dependencies.edgeKeys, ownServices, clock), config, clock);
   // Cached responses remain valid only while routes and upstreams stay the same.
   const cacheKey = JSON.stringify([config.cache, allRoutes(config), config.upstreams, poolOptions]);
@@ -372,8 +376,7 @@ async function openGeneration(
     wellFormed(),
     identityKeys(dependencies.edgeKeys, ownServices),
     cors(config.cors),
-    signInParts &&
-      serveSignIn(signInParts, { byAddress, bySignIn: limiter('sign-in', signInParts.config.rate) }, logger),
+    serveSignIn(signInParts, logger),
     match,
     ...admission,
     compose(routes, config.deadlineMs, { app: partApp, countFailure: shared.countFailedPart }),

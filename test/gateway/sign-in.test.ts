@@ -4,12 +4,15 @@ import { once } from 'node:events';
 import { readFile, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http2';
 import { after, before, describe, test } from 'node:test';
+import { openSignIn } from '@grapevine/gateway/sign-in/open-sign-in.ts';
 import { echoWebSocket } from '@grapevine/gateway/testing/echo-websockets.ts';
 import { Http2Client } from '@grapevine/gateway/testing/http2-client.ts';
 import { sendRaw } from '@grapevine/gateway/testing/raw-connection.ts';
 import { type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
+import { configSchema } from '@grapevine/shared/config/schema.ts';
 import { CookieJar } from '../fixtures/cookie-jar.ts';
 import { type OpenIdProvider, startOpenIdProvider } from '../fixtures/openid-provider.ts';
+import { until } from '../fixtures/until.ts';
 
 const publicUrl = 'https://chat.example.org';
 const app = 'https://app.example.org';
@@ -21,14 +24,18 @@ let provider: OpenIdProvider;
 let gateway: RunningGateway;
 let http2Url: string;
 
-async function startGateway(signIn = {}, settings = {}) {
+function authOf(signIn) {
   const claims = { everyone: ['messages:read:users/{sub}/*', 'messages:read:rooms/{rooms}'] };
+  return {
+    issuers: { id: { issuer: provider.url, audience: 'api', claims } },
+    signIn: { ...provider.signIn, rate: { perSecond: 1_000, burst: 1_000 }, ...signIn },
+  };
+}
+
+async function startGateway(signIn = {}, settings = {}) {
   const route = (engine, upstream) => ({ name: engine, path: `/${engine}`, upstream, engine, scopes: 'public' });
   const started = await startRunningGateway({
-    auth: {
-      issuers: { id: { issuer: provider.url, audience: 'api', claims } },
-      signIn: { ...provider.signIn, rate: { perSecond: 1_000, burst: 1_000 }, ...signIn },
-    },
+    auth: authOf(signIn),
     cors: { origins: [app], credentials: true },
     upstreams: { calls: [http2Url] },
     extraRoutes: [route('proxy', 'web'), route('dispatch', 'web'), route('http2', 'calls')],
@@ -126,7 +133,7 @@ describe('signing in', () => {
     const call = jar.fetch('/mobile/v1/topics', { headers: { 'grapevine-session': tag } });
     await assertProblem(call, 'SIGNED_OUT', /another user/);
     assert.equal(await openSocket(jar, { origin: publicUrl }, ['chat', `session.${tag}`]), undefined);
-    assert.match(gateway.logs.findLast(({ path }) => path === '/web/graphql').code, /SIGNED_OUT/);
+    await until(() => gateway.logs.some(({ path, code }) => path === '/web/graphql' && code === 'SIGNED_OUT'));
   });
 
   test('keeps the cookies of abandoned attempts small', async () => {
@@ -201,6 +208,15 @@ describe('signing in', () => {
       'RATE_LIMITED',
     );
     await assertProblem(userAt(limited, browser()), 'SIGNED_OUT');
+  });
+
+  test('needs a known issuer, a client secret and a key at the start', async () => {
+    const missing = `${provider.signIn.keyFile}.missing`;
+    const wrong = { issuer: 'https://other.example', clientSecretFile: missing, keyFile: missing };
+    for (const [option, value] of Object.entries(wrong)) {
+      const { auth } = configSchema.parse({ gateway: { auth: authOf({ [option]: value }) } }).gateway;
+      await assert.rejects(openSignIn(auth, {}, gateway), { code: 'CONFIG_INVALID', message: new RegExp(value) });
+    }
   });
 
   test('fails while the provider is down, but gateways start and sessions work', async () => {

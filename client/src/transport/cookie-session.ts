@@ -61,7 +61,9 @@ export class CookieSession {
   /** Calls `listener` as soon as it is known who is signed in, and whenever that changes. Returns a function that ends this. */
   watch(listener: (user: User | undefined) => void): () => void {
     const ended = new AbortController();
-    const check = (): void => void this.user().catch(() => undefined);
+    const check = (): void => {
+      if (!document.hidden) this.user().catch(() => undefined);
+    };
     this.#listeners.add(listener);
     if (this.#state === undefined) this.#findOut(ended.signal).catch(() => undefined);
     else listener(userIn(this.#state));

@@ -18,17 +18,17 @@ export interface EndpointParts extends SignIn {
 
 export interface Endpoint {
   readonly method: 'GET' | 'POST';
-  /** Whether it counts for `signIn.rate`, because it causes requests to the provider or a write to the cluster. */
-  readonly isCostly: boolean;
+  /** If so, it counts for `signIn.rate` instead of the limit for all requests. */
+  readonly callsProvider: boolean;
   handle(parts: EndpointParts, request: EdgeRequest, query: URLSearchParams): Promise<Reply>;
 }
 
 export const endpoints: ReadonlyMap<string, Endpoint> = new Map<string, Endpoint>([
-  ['/auth/login', { method: 'GET', isCostly: true, handle: login }],
-  ['/auth/callback', { method: 'GET', isCostly: true, handle: callback }],
-  ['/auth/user', { method: 'GET', isCostly: false, handle: user }],
-  ['/auth/logout', { method: 'POST', isCostly: true, handle: logout }],
-  ['/auth/logout/provider', { method: 'GET', isCostly: true, handle: logoutAtProvider }],
+  ['/auth/login', { method: 'GET', callsProvider: true, handle: login }],
+  ['/auth/callback', { method: 'GET', callsProvider: true, handle: callback }],
+  ['/auth/user', { method: 'GET', callsProvider: false, handle: user }],
+  ['/auth/logout', { method: 'POST', callsProvider: false, handle: logout }],
+  ['/auth/logout/provider', { method: 'GET', callsProvider: true, handle: logoutAtProvider }],
 ]);
 
 /** It has to fit into a cookie. */

@@ -10,6 +10,14 @@ export const callbackPath = '/auth/callback';
 const timeoutSeconds = 10;
 /** The characters of an error code (RFC 6749 section 4.1.2.1). Anyone can write other text into the URL of a callback. */
 const errorCodePattern = /^\w{1,64}$/;
+/** The codes with which openid-client rejects a callback or a token. */
+const failedChecks: ReadonlySet<string | undefined> = new Set([
+  'OAUTH_INVALID_RESPONSE',
+  'OAUTH_UNSUPPORTED_OPERATION',
+  'OAUTH_JWT_CLAIM_COMPARISON_FAILED',
+  'OAUTH_JWT_TIMESTAMP_CHECK_FAILED',
+  'OAUTH_JSON_ATTRIBUTE_COMPARISON_FAILED',
+]);
 
 /**
  * The OpenID provider: authorization code flow with PKCE, state and nonce. Its tokens never leave this class. All methods throw
@@ -107,14 +115,10 @@ export class Provider {
     }
     if (error instanceof oidc.WWWAuthenticateChallengeError)
       return failed('The provider rejected the credentials of the gateway.');
-    // The callback or a token did not pass a check. The cause names the parameter or claim.
-    if (
-      error instanceof oidc.ClientError &&
-      error.cause instanceof Error &&
-      'code' in error.cause &&
-      error.cause.code === error.code
-    ) {
-      return failed(`The response of the provider was rejected: ${error.cause.message}.`);
+    if (error instanceof oidc.ClientError && failedChecks.has(error.code)) {
+      // The cause names the parameter or claim.
+      const { message } = error.cause instanceof Error ? error.cause : error;
+      return failed(`The response of the provider was rejected: ${message}.`);
     }
     return this.#unavailable(error);
   }

@@ -1,5 +1,5 @@
 import type { IdentityKeys } from '@grapevine/shared/identity/identity-keys.ts';
-import { CompactEncrypt, compactDecrypt, errors } from 'jose';
+import { CompactEncrypt, compactDecrypt } from 'jose';
 import type { z } from 'zod';
 
 export interface Unsealed<Content> {
@@ -24,13 +24,10 @@ export async function unseal<Schema extends z.ZodType>(
   keys: IdentityKeys,
 ): Promise<Unsealed<z.output<Schema>> | undefined> {
   for (const key of keys.verifying) {
-    try {
-      const { plaintext } = await compactDecrypt(text, key, algorithms);
-      const parsed = schema.safeParse(JSON.parse(Buffer.from(plaintext).toString()));
-      return parsed.success ? { content: parsed.data, key } : undefined;
-    } catch (error) {
-      if (!(error instanceof errors.JOSEError)) throw error;
-    }
+    const opened = await compactDecrypt(text, key, algorithms).catch(() => undefined);
+    if (opened === undefined) continue;
+    const parsed = schema.safeParse(JSON.parse(Buffer.from(opened.plaintext).toString()));
+    return parsed.success ? { content: parsed.data, key } : undefined;
   }
   return undefined;
 }

@@ -7,21 +7,25 @@ import { pathOf } from '../routes/request-target.ts';
 import { type EndpointParts, endpoints, type Reply } from '../sign-in/endpoints.ts';
 import { errorPage, errorPageHeaders } from '../sign-in/error-page.ts';
 
-export interface SignInRates {
+interface SignInParts extends EndpointParts {
   readonly byAddress: KeyedRateLimiter;
-  /** For the endpoints that are costly. */
+  /** For the endpoints that call the provider. */
   readonly bySignIn: KeyedRateLimiter;
 }
 
-/** Serves the endpoints of the cookie sign-in, which override all routes. People see most of their errors, so browsers get these as pages. */
-export function serveSignIn(parts: EndpointParts, { byAddress, bySignIn }: SignInRates, logger: Logger): Step {
+/**
+ * Serves the endpoints of the cookie sign-in, which override all routes. People see most of their errors, so browsers get these as pages. Returns
+ * undefined if sign-in is off.
+ */
+export function serveSignIn(parts: SignInParts | undefined, logger: Logger): Step | undefined {
+  if (parts === undefined) return undefined;
   return (request, response, next) => {
     const { context, url, method } = request;
     const path = pathOf(url);
     const endpoint = endpoints.get(path);
     if (endpoint === undefined) return next();
     const handle = async (): Promise<void> => {
-      const limiter = endpoint.isCostly ? bySignIn : byAddress;
+      const limiter = endpoint.callsProvider ? parts.bySignIn : parts.byAddress;
       const verdict = await limiter.charge(rateKeyOf(context.address));
       if (!verdict.allowed) throw limiter.refusal('this address', verdict);
       if (method !== endpoint.method) {

@@ -55,7 +55,7 @@ export const signIn = z
       })
       .default({ perSecond: 5, burst: 100 })
       .describe(
-        'Requests per address to sign in and out; a sign-in takes two. Higher: one client can cause more requests to the provider.',
+        'Requests per address that involve the provider; a sign-in takes two. Higher: one client can cause more requests to the provider.',
       ),
   })
   .optional()
