@@ -2,7 +2,7 @@
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { DescField, DescMessage, DescMethod, DescService } from '@bufbuild/protobuf';
-import { type Client, ConnectError, createClient, type Transport } from '@connectrpc/connect';
+import { ConnectError, createClient, type Transport } from '@connectrpc/connect';
 import { ErrorDetailSchema } from '@grapevine/bff-service/generated/grapevine/v1/error_pb.ts';
 import {
   buildSchema,
@@ -133,14 +133,14 @@ async function rpcs(transport: Transport): Promise<[string, Operation][]> {
 const streamErrorSchema = z.object({ result: z.object({ value: z.object({ code: z.string() }) }) });
 
 async function callMethod(
-  client: Client<DescService>,
+  client: object,
   { localName, methodKind, input }: DescMethod,
   token: string,
   values: Values,
 ): Promise<string> {
   const stop = new AbortController();
   const options = { headers: { authorization: `Bearer ${token}` }, signal: stop.signal };
-  const call = client[localName] as (request: unknown, options: object) => unknown;
+  const call: (request: unknown, options: object) => unknown = Reflect.get(client, localName);
   const message = messageOf(input, values);
   try {
     const result = await call(methodKind === 'bidi_streaming' ? streamOf(message) : message, options);
