@@ -11,6 +11,7 @@ const codes: Partial<Record<ErrorCode, Code>> = {
   SLOW_READER: Code.Aborted,
   DATA_DAMAGED: Code.DataLoss,
   GROUP_IN_USE: Code.FailedPrecondition,
+  TOO_MANY_REVOCATIONS: Code.FailedPrecondition,
 };
 
 const codesByStatus: Readonly<Record<number, Code>> = {

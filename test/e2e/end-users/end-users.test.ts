@@ -40,11 +40,11 @@ const uses = {
   },
   isForbidden: {
     GraphQL: `cluster clusterChanged messageSeen forget repair setMessageSchema removeMessageSchema queueGroup queueGroups
-      unsettledMessages deadLetters defineQueueGroup removeQueueGroup replayQueueGroup redriveDeadLetters`,
+      unsettledMessages deadLetters defineQueueGroup removeQueueGroup replayQueueGroup redriveDeadLetters revoke revocations`,
     REST: `getConsistency setSchema removeSchema listGroups inspectGroup defineGroup removeGroup replayGroup listDeadLetters
-      redriveDeadLetters`,
+      redriveDeadLetters revoke listRevocations`,
     gRPC: `Cluster/Consistency Cluster/Compare Queues/Define Queues/Remove Queues/Lease Queues/Settle Queues/Extend Queues/Work
-      Queues/Inspect Queues/Replay Queues/ListGroups`,
+      Queues/Inspect Queues/Replay Queues/ListGroups Revocations/Revoke Revocations/ListRevocations`,
   },
 };
 
