@@ -1,21 +1,17 @@
-/** The part of `fetch` that the client library uses, on Node's HTTP client. Node's own `fetch` takes twice the processor time for a request. */
+/** The part of `fetch` that the client library uses, on Node's HTTP client. Node's own `fetch` takes almost twice the processor time for a request. */
 import type { IncomingMessage } from 'node:http';
-
-interface Request {
-  readonly method: string;
-  readonly headers: Readonly<Record<string, string>>;
-  readonly body: string | undefined;
-  readonly signal: AbortSignal;
-}
+import type { FetchInit, FetchResponse } from '../../client/src/transport/json-request.ts';
 
 /** Whether `nodeFetch` is the better choice. Bun and Deno load the same file and have a fast `fetch`; Node before 22.3 cannot load its modules on demand. */
 export const prefersNodeFetch =
   globalThis.navigator?.userAgent?.startsWith('Node.js') === true && 'getBuiltinModule' in process;
 
 /** Sends a request with the global agent, which keeps connections open and has the settings for proxies and certificates. Follows no redirects. */
-export function nodeFetch(url: string, { method, headers, body, signal }: Request) {
-  const { request } = process.getBuiltinModule(url.startsWith('https:') ? 'node:https' : 'node:http') as Http;
-  return new Promise<ReturnType<typeof responseOf>>((resolve, reject) => {
+export function nodeFetch(url: string, { method, headers, body, signal }: FetchInit): Promise<FetchResponse> {
+  const { request } = url.startsWith('https:')
+    ? process.getBuiltinModule('node:https')
+    : process.getBuiltinModule('node:http');
+  return new Promise((resolve, reject) => {
     signal.throwIfAborted();
     // Without it, Node would send the body of a DELETE without any framing.
     const length = body === undefined ? {} : { 'content-length': Buffer.byteLength(body) };
@@ -26,14 +22,12 @@ export function nodeFetch(url: string, { method, headers, body, signal }: Reques
   });
 }
 
-type Http = Pick<typeof import('node:http'), 'request'>;
-
-function responseOf(incoming: IncomingMessage) {
+function responseOf(incoming: IncomingMessage): FetchResponse {
   const { statusCode: status = 0, headers } = incoming;
   return {
     status,
     ok: status >= 200 && status < 300,
-    headers: { get: (name: string) => headers[name]?.toString() ?? null },
+    headers: { get: (name) => headers[name]?.toString() ?? null },
     text: () => textOf(incoming),
   };
 }

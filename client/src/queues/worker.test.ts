@@ -42,7 +42,14 @@ function workerWith(t, respond, handle, token = 'token', concurrency = 1) {
       if (left > 0) t.mock.timers.tick(500);
     }
   };
-  return { client, calls, errors, pass, working: client.queue('jobs').work(handle, { onLeaseLost, concurrency }), lost };
+  return {
+    client,
+    calls,
+    errors,
+    pass,
+    working: client.queue('jobs').work(handle, { onLeaseLost, concurrency }),
+    lost,
+  };
 }
 
 /** A worker with a job that never ends. */

@@ -3,7 +3,7 @@ import { Coverage } from '../reading/consistency.ts';
 import { ConnectionState } from './connection-state.ts';
 import { CookieSession, sessionHeader } from './cookie-session.ts';
 import { Credentials, type TokenSource } from './credentials.ts';
-import { defaultTimeoutMs, type RequestOptions, sendJson } from './json-request.ts';
+import { defaultTimeoutMs, type Fetch, type RequestOptions, sendJson } from './json-request.ts';
 import { pause, pauseMs, unlessAborted } from './retry.ts';
 
 export const graphqlPath = '/web/graphql';
@@ -60,10 +60,11 @@ export class Api {
   readonly session: CookieSession | undefined;
   /** The gateway's address, without a slash at the end. */
   readonly url: string;
-  readonly #fetch: typeof fetch;
+  readonly #fetch: Fetch;
 
   constructor(options: ApiOptions) {
-    const { url, token = '', onConnection, fetch = globalThis.fetch } = options;
+    const { url, token = '', onConnection } = options;
+    const fetch = (options.fetch ?? globalThis.fetch) as Fetch;
     if (!/^https?:\/\/[^/]/.test(url)) {
       throw new TypeError(
         `Expected the gateway's address as url, such as https://grapevine.example.org. Found: ${url}`,

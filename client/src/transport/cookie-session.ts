@@ -1,6 +1,6 @@
 import { GrapevineError } from '../client-error.ts';
 import type { ConnectionState } from './connection-state.ts';
-import { sendJson } from './json-request.ts';
+import { type Fetch, sendJson } from './json-request.ts';
 import { pause, pauseMs } from './retry.ts';
 import { recall, remember, type User } from './user.ts';
 
@@ -31,7 +31,7 @@ export type Session = Pick<CookieSession, 'user' | 'watch' | 'signIn' | 'signOut
  */
 export class CookieSession {
   readonly #url: string;
-  readonly #fetch: typeof fetch;
+  readonly #fetch: Fetch;
   readonly #connection: ConnectionState;
   readonly #onEnded: ((tag: string) => void)[] = [];
   readonly #listeners = new Set<(user: User | undefined) => void>();
@@ -41,7 +41,7 @@ export class CookieSession {
   #state: User | GrapevineError | undefined;
   #loading: Promise<User | GrapevineError> | undefined;
 
-  constructor(url: string, fetch: typeof globalThis.fetch, connection: ConnectionState) {
+  constructor(url: string, fetch: Fetch, connection: ConnectionState) {
     this.#url = url;
     this.#fetch = fetch;
     this.#connection = connection;

@@ -19,6 +19,17 @@ export interface JsonRequest {
   readonly credentials?: 'include';
 }
 
+/** The part of `fetch` that the library may use. The package for Node implements no more. */
+export type Fetch = (url: string, init: FetchInit) => Promise<FetchResponse>;
+
+export interface FetchInit extends Omit<JsonRequest, 'url'> {
+  readonly signal: AbortSignal;
+}
+
+export interface FetchResponse extends Pick<Response, 'ok' | 'status' | 'text'> {
+  readonly headers: Pick<Headers, 'get'>;
+}
+
 export interface RequestOptions {
   readonly signal?: AbortSignal | undefined;
   /** Longest wait for one response, in milliseconds. */
@@ -31,7 +42,7 @@ export type TransportFailure = 'no response' | 'timeout' | 'incomplete response'
 
 interface Exchange {
   readonly url: string;
-  readonly response: Response | undefined;
+  readonly response: FetchResponse | undefined;
   readonly cause?: unknown;
 }
 
@@ -63,7 +74,7 @@ export function isTooLarge(error: unknown): error is GrapevineError {
  * `signal` when that is aborted.
  */
 export async function sendJson(
-  fetch: typeof globalThis.fetch,
+  fetch: Fetch,
   { url, ...request }: JsonRequest,
   { signal, timeoutMs = defaultTimeoutMs, finishesResponse = false }: RequestOptions,
 ): Promise<unknown> {
@@ -72,10 +83,10 @@ export async function sendJson(
   const abort = (): void => controller.abort();
   signal?.addEventListener('abort', abort);
   const timer = setTimeout(abort, timeoutMs);
-  let response: Response | undefined;
+  let response: FetchResponse | undefined;
   let text: string;
   try {
-    response = await fetch(url, { ...request, signal: controller.signal } as RequestInit);
+    response = await fetch(url, { ...request, signal: controller.signal });
     if (finishesResponse) signal?.removeEventListener('abort', abort);
     text = await response.text();
   } catch (error) {
@@ -95,7 +106,7 @@ export async function sendJson(
   return response.status === 204 ? undefined : resultOf(url, response, text);
 }
 
-function resultOf(url: string, response: Response, text: string): unknown {
+function resultOf(url: string, response: FetchResponse, text: string): unknown {
   const { ok, status } = response;
   const hint = unroutedStatuses.includes(status) ? ` ${routeHint}` : '';
   let result: { readonly errors?: readonly unknown[] } | null;
@@ -131,7 +142,7 @@ function codeOf(status: number): ErrorCode {
   return status >= 400 && status < 500 && status !== 408 && status !== 429 ? 'BAD_REQUEST' : 'UPSTREAM_FAILED';
 }
 
-function retryAfterOf(response: Response): number | undefined {
+function retryAfterOf(response: FetchResponse): number | undefined {
   const seconds = Number.parseInt(response.headers.get('retry-after') ?? '', 10);
   return Number.isNaN(seconds) ? undefined : seconds;
 }
