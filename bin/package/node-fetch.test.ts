@@ -22,12 +22,13 @@ for (const [name, fetch] of Object.entries({ "the platform's fetch": globalThis.
   describe(name, () => {
     test('sends method, path, headers and body', async (t) => {
       const { url } = await serve(t, async (request, response) => {
-        response.end(JSON.stringify([request.method, request.url, request.headers.authorization, await text(request)]));
+        const { authorization, 'user-agent': agent } = request.headers;
+        response.end(JSON.stringify([request.method, request.url, authorization, agent, await text(request)]));
       });
       const body = JSON.stringify('größe 🍇'.repeat(20_000));
       for (const method of ['POST', 'DELETE']) {
         const echo = await sendJson(fetch, { method, url, headers: { authorization: 'Bearer a' }, body }, {});
-        assert.deepEqual(echo, [method, '/path?query', 'Bearer a', body]);
+        assert.deepEqual(echo, [method, '/path?query', 'Bearer a', 'node', body]);
       }
     });
 

@@ -2,6 +2,9 @@
 import type { IncomingMessage } from 'node:http';
 import type { FetchInit, FetchResponse } from '../../client/src/transport/json-request.ts';
 
+/** Some firewalls refuse requests without a user agent. */
+const defaultHeaders = { 'accept-encoding': 'gzip', 'user-agent': 'node' };
+
 /** Whether `nodeFetch` is the better choice. Bun and Deno load the same file and have a fast `fetch`; Node before 22.3 cannot load its modules on demand. */
 export const prefersNodeFetch =
   globalThis.navigator?.userAgent?.startsWith('Node.js') === true && 'getBuiltinModule' in process;
@@ -15,7 +18,7 @@ export function nodeFetch(url: string, { method, headers, body, signal }: FetchI
     signal.throwIfAborted();
     // Without it, Node would send the body of a DELETE without any framing.
     const length = body === undefined ? {} : { 'content-length': Buffer.byteLength(body) };
-    const options = { method, headers: { 'accept-encoding': 'gzip', ...headers, ...length } };
+    const options = { method, headers: { ...defaultHeaders, ...headers, ...length } };
     const outgoing = request(url, options, (incoming) => resolve(responseOf(incoming)));
     outgoing.on('error', reject).end(body);
     signal.addEventListener('abort', () => outgoing.destroy(signal.reason));
