@@ -75,7 +75,7 @@ builder.queryFields((t) => ({
       body: t.arg.string({ required: true }),
     },
     extensions: { ...reading },
-    resolve: (_root, { pattern, body }, { cluster, caller }) =>
+    resolve: async (_root, { pattern, body }, { cluster, caller }) =>
       cluster.call(caller, 'checkBody', { pattern: patternOf(pattern), body }),
   }),
 }));
