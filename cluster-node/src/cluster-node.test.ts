@@ -89,6 +89,7 @@ async function startNode(network: MemoryNetwork, address: Address, seeds: readon
     store: store.log,
     views: store.log.views,
     schemas: store.log.schemas,
+    revocations: store.log.revocations,
     integrity: () => ({
       scrubber: createScrubber(store.log),
       repairs: createRepairs(store.log),
