@@ -246,11 +246,11 @@ test('a chat edits, ends and erases its messages by the keys that it reads, also
   assert.deepEqual(await bodies(), ['~ada~greeting Hello']);
   assert.equal((await ada.messages(topic, { filter: { key } })).messages.length, 2);
 
-  const refused = Promise.withResolvers();
-  const outbox = ada.outbox({ storage: memoryStorage(), onRefused: refused.resolve });
+  const refused: string[] = [];
+  const outbox = ada.outbox({ storage: memoryStorage(), onRefused: ({ error }) => refused.push(error.code) });
   await outbox.publish(topic, 'later', { delayMs: 1 });
   await outbox.publish(topic, '', { key: 'greeting' });
-  assert.equal((await refused.promise).error.code, 'FORBIDDEN');
+  assert.equal(await until('the delayed message is refused', () => refused[0]), 'FORBIDDEN');
   await until('the key has ended', async () => (await bodies()).length === 0);
 
   // More versions than one record erases.
