@@ -102,4 +102,6 @@ test('a user who signs out too often prevents no other revocation', async () => 
   await one.revocations.revoke('ada', { sessionId: 'hers' });
   await one.revocations.revoke('mallory', { tokenId: 'other' });
   assert.deepEqual(idsIn(one.revocations.list({ limit: 2 })), ['other', 'hers']);
+  one.clock.advance(2 * hourMs);
+  await one.revocations.revoke('mallory', { sessionId: 'later' });
 });

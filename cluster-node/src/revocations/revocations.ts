@@ -14,7 +14,7 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { PublishOutcome, WriteConcern } from '../publisher.ts';
 import type { EntryDraft } from '../replication/core/entry-draft.ts';
-import type { LoggedRevocations } from '../storage/views/logged-revocations.ts';
+import type { LoggedRevocations, Tally } from '../storage/views/logged-revocations.ts';
 import { revocationRecord } from '../storage/views/revocation-record.ts';
 import { requestedRevocation } from './requested-revocation.ts';
 
@@ -92,22 +92,23 @@ export class Revocations {
 
   /** Requests that run at the same time, or at several nodes, can exceed a limit by their number. */
   #requireRoom(author: string, { kind }: Revocation, nowMs: number): void {
-    const { ofOperators, ofSessions, sessionsPerPrincipal } = revocationLimits;
-    const current = this.#logged.current(nowMs);
-    const sessions = current.filter((one) => one.kind === 'session');
-    if (kind !== 'session') {
-      requireBelow(ofOperators, current.length - sessions.length, 'tokens and principals');
-      return;
-    }
-    requireBelow(ofSessions, sessions.length, 'sessions');
-    requireBelow(sessionsPerPrincipal, sessions.filter((one) => one.author === author).length, 'sessions of this user');
+    if (reachedLimit(this.#logged.tally, kind, author) === undefined) return;
+    this.#logged.dropObsolete(nowMs);
+    const limit = reachedLimit(this.#logged.tally, kind, author);
+    if (limit !== undefined) throw new GrapevineError('TOO_MANY_REVOCATIONS', `There are already ${limit}.`);
   }
 }
 
-function requireBelow(limit: number, found: number, what: string): void {
-  if (found < limit) return;
-  throw new GrapevineError(
-    'TOO_MANY_REVOCATIONS',
-    `Expected fewer than ${limit} revocations of ${what}, found ${found}.`,
-  );
+/** Describes the limit that leaves no room for a further revocation; undefined if there is room. */
+function reachedLimit(
+  { all, sessions, sessionsByAuthor }: Tally,
+  kind: Revocation['kind'],
+  author: string,
+): string | undefined {
+  const { ofOperators, ofSessions, sessionsPerPrincipal } = revocationLimits;
+  if (kind !== 'session')
+    return all - sessions < ofOperators ? undefined : `${ofOperators} revoked tokens and principals`;
+  if (sessions >= ofSessions) return `${ofSessions} revoked sessions`;
+  const own = sessionsByAuthor.get(author) ?? 0;
+  return own < sessionsPerPrincipal ? undefined : `${sessionsPerPrincipal} revoked sessions of this user`;
 }

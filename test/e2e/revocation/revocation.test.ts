@@ -1,25 +1,35 @@
 /** Revocation through each API, at a cluster in one process. */
 import assert from 'node:assert/strict';
+import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { connect } from '@grapevine/client/connect.ts';
+import { FollowedRevocations } from '@grapevine/gateway/auth/followed-revocations.ts';
+import { connector } from '@grapevine/shared/http-client/connector.ts';
+import { HttpClient } from '@grapevine/shared/http-client/http-client.ts';
+import { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
 import { revocationsTopic } from '@grapevine/shared/log/internal-topics.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import { createLogger } from '@grapevine/shared/telemetry/logging.ts';
+import { readIdentityKey } from '../../fixtures/key-files.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
 import { errorOf, request } from '../clients.ts';
-import { startCluster, stopCluster } from '../cluster.ts';
+import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
 import { grapevine } from '../command.ts';
 import { tokenOf, verdictOn } from './credentials.ts';
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
 let dataDir: string;
+let cluster: Cluster;
 let url: string;
 /** A token with only the scope for revocations. */
 let moderator: string;
 
 before(async () => {
   dataDir = resources.use(await temporaryFolder()).path;
-  url = resources.adopt(await startCluster({ dataDir, single: true }), stopCluster).gateway;
+  cluster = resources.adopt(await startCluster({ dataDir, single: true }), stopCluster);
+  url = cluster.gateway;
   moderator = await tokenOf(dataDir, 'moderator', { scope: 'cluster:revoke' });
 });
 
@@ -78,6 +88,28 @@ test('the command revokes and lists', async () => {
   );
   await untilRevoked(await tokenOf(dataDir, 'eve', { iat: 1 }));
   assert.match((await run('--list')).stdout, /^principal +eve .* operator$/m);
+});
+
+test('a sign-out at another gateway revokes its session here', async () => {
+  const bff = new HttpClient((await cluster.process('bff-web')).http, { connect: connector({ timeoutMs: 30_000 }) });
+  resources.defer(() => bff.destroy());
+  const signer = new IdentitySigner(
+    readIdentityKey(join(dataDir, 'secrets/edge.key'), 'edge-identity'),
+    'bff',
+    systemClock,
+  );
+  const other = new FollowedRevocations({
+    sign: (one) => signer.sign(one),
+    clock: systemClock,
+    logger: createLogger({ name: 'other', level: 'silent' }),
+  });
+  resources.defer(() => other.stop());
+  await other.start(() => ({ bffs: [{ url: 'bff', healthy: true, probe: bff.send.bind(bff) }], isRequired: true }));
+  const session = { tokenId: 'session:1', subject: 'ada', expiresMs: Date.now() + 600_000 };
+  await until('the cluster has the sign-out', () => other.revokeToken(session).then(() => true));
+  await untilRevoked(await tokenOf(dataDir, 'ada', { jti: session.tokenId }));
+  const [{ kind, author }] = (await clientWith(moderator).revocations({ id: session.tokenId })).items;
+  assert.deepEqual([kind, author], ['SESSION', 'ada']);
 });
 
 test('unclear requests are refused', async () => {

@@ -4,7 +4,7 @@ import {
   type RecordedRevocation,
   type RevocationPosition,
 } from '@grapevine/shared/contracts/revocation.ts';
-import { hlcMs, hlcToHex } from '@grapevine/shared/log/hlc.ts';
+import { hlcMs, hlcToHex, maxAheadMs } from '@grapevine/shared/log/hlc.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import type { CheckedSegment } from '../store/log-store.ts';
 import { revocationIn } from './revocation-record.ts';
@@ -14,13 +14,25 @@ interface Logged extends RecordedRevocation {
   readonly hlc: string;
 }
 
-/** A log with fewer revocations is not searched for obsolete ones. */
+/** Numbers of revocations. They include obsolete ones that were not dropped yet. */
+export interface Tally {
+  all: number;
+  sessions: number;
+  readonly sessionsByAuthor: Map<string, number>;
+}
+
+const noTally = (): Tally => ({ all: 0, sessions: 0, sessionsByAuthor: new Map() });
+
+/** Fewer revocations are not searched for obsolete ones. */
 const leastPruned = 1_024;
 
 /** The revocations in the logs. They only add up, so all nodes agree, whatever the order in which records arrive. */
 export class LoggedRevocations {
-  /** Each in the order of its log. `pruneAt`: the length at which obsolete ones are dropped next. */
-  readonly #byOrigin = new Map<string, { items: Logged[]; pruneAt: number }>();
+  /** Each in the order of its log. */
+  readonly #byOrigin = new Map<string, Logged[]>();
+  #tally = noTally();
+  /** The number of revocations at which obsolete ones are dropped next. */
+  #pruneAt = leastPruned;
   #onChange: () => void = () => undefined;
 
   /** Sets the function that is called after revocations were added. */
@@ -28,15 +40,29 @@ export class LoggedRevocations {
     this.#onChange = listener;
   }
 
+  get tally(): Readonly<Tally> {
+    return this.#tally;
+  }
+
+  dropObsolete(nowMs: number): void {
+    this.#tally = noTally();
+    for (const [origin, items] of this.#byOrigin) {
+      const kept = items.filter((one) => !isObsolete(one, nowMs));
+      this.#byOrigin.set(origin, kept);
+      for (const one of kept) this.#count(one);
+    }
+    this.#pruneAt = Math.max(leastPruned, 2 * this.#tally.all);
+  }
+
   /** Returns those that are not obsolete, in no particular order. */
   current(nowMs: number): readonly RecordedRevocation[] {
-    return [...this.#byOrigin.values()].flatMap(({ items }) => items.filter((one) => !isObsolete(one, nowMs)));
+    return [...this.#byOrigin.values()].flatMap((items) => items.filter((one) => !isObsolete(one, nowMs)));
   }
 
   /** Returns up to `limit` of those that follow `after`. The position leaves out origins of which this node has no current revocation. */
   after(after: RevocationPosition, limit: number, nowMs: number): FollowResponse {
     const page: FollowResponse = { items: [], position: {}, hasMore: false };
-    for (const [origin, { items }] of this.#byOrigin) {
+    for (const [origin, items] of this.#byOrigin) {
       if (items.findLast((one) => !isObsolete(one, nowMs)) === undefined) {
         this.#byOrigin.delete(origin);
         continue;
@@ -57,6 +83,7 @@ export class LoggedRevocations {
   /** Replaces everything by what these entries contain. Those of each origin must be in order. */
   load(entries: Iterable<LocalEntry>): void {
     this.#byOrigin.clear();
+    this.#tally = noTally();
     for (const entry of entries) this.#add(entry);
     this.#onChange();
   }
@@ -71,13 +98,19 @@ export class LoggedRevocations {
   #add(entry: LocalEntry): boolean {
     const revocation = revocationIn(entry);
     if (revocation === undefined) return false;
-    const atMs = hlcMs(entry.hlc);
-    const log = this.#byOrigin.getOrInsertComputed(entry.origin, () => ({ items: [], pruneAt: leastPruned }));
-    log.items.push({ ...revocation, author: entry.author, atMs, hlc: hlcToHex(entry.hlc) });
-    if (log.items.length >= log.pruneAt) {
-      log.items = log.items.filter((one) => !isObsolete(one, atMs));
-      log.pruneAt = Math.max(leastPruned, 2 * log.items.length);
-    }
+    const logged = { ...revocation, author: entry.author, atMs: hlcMs(entry.hlc), hlc: hlcToHex(entry.hlc) };
+    this.#byOrigin.getOrInsert(entry.origin, []).push(logged);
+    this.#count(logged);
+    // The store has no clock, and that of the record may be ahead.
+    if (this.#tally.all >= this.#pruneAt) this.dropObsolete(logged.atMs - maxAheadMs);
     return true;
+  }
+
+  #count({ kind, author }: Logged): void {
+    const tally = this.#tally;
+    tally.all++;
+    if (kind !== 'session') return;
+    tally.sessions++;
+    tally.sessionsByAuthor.set(author, (tally.sessionsByAuthor.get(author) ?? 0) + 1);
   }
 }
