@@ -6,6 +6,7 @@ import {
   type Group,
   groupNameSchema,
   groupSettingsSchema,
+  rateLimitSchema,
   type WaitingMessage,
   withNodeNames,
 } from '@grapevine/shared/contracts/queue-api.ts';
@@ -55,6 +56,15 @@ const groupChangesSchema = z.strictObject({
   maxInFlight: groupSettingsSchema.shape.maxInFlight.describe(
     'Messages that workers can have at the same time. Default: 1,000.',
   ),
+  rateLimit: groupSettingsSchema.shape.rateLimit.describe(
+    'All workers together get at most `jobs` in any `perMs` milliseconds. Default: null, which is no limit.',
+  ),
+  maxDepth: groupSettingsSchema.shape.maxDepth.describe(
+    'With about so many unsettled messages, publishes to its topics fail with `QUEUE_FULL`. Default: null, which is no limit.',
+  ),
+  keepResults: groupSettingsSchema.shape.keepResults.describe(
+    'Whether the results of all jobs are kept, also of those that do not ask for it. Default: false.',
+  ),
   paused: z.boolean().optional().describe('Whether messages wait until the group continues. Default: false.'),
   skipBefore: momentSchema
     .optional()
@@ -73,6 +83,9 @@ const groupSchema = z.object({
   ordered: z.boolean(),
   maxAttempts: size,
   maxInFlight: size,
+  rateLimit: rateLimitSchema.optional(),
+  maxDepth: size.optional(),
+  keepResults: z.boolean(),
   paused: z.boolean(),
   owner: z.string().nullable().describe('The node that delivers the messages; null if none does at present.'),
   depth: size.describe('Messages that are not settled, whatever they wait for.'),
@@ -94,7 +107,7 @@ const unsettledMessageSchema = z.object({
   why: z
     .string()
     .describe(
-      'Why it is not delivered now: `no-worker`, `in-flight`, `recording`, `retry`, `scheduled`, `key` (an earlier message with its key is not settled), `previous-owner` (a worker may still have a message with its key), `damaged` (it waits for its own repair), `repair` (an earlier message is damaged and may have its key), `in-flight-limit`, `paused` or `backlog`. Later releases can add reasons.',
+      'Why it is not delivered now: `no-worker`, `in-flight`, `recording`, `retry`, `scheduled`, `key` (an earlier message with its key is not settled), `previous-owner` (a worker may still have a message with its key), `damaged` (it waits for its own repair), `repair` (an earlier message is damaged and may have its key), `in-flight-limit`, `rate-limit`, `paused` or `backlog`. Later releases can add reasons.',
     ),
   until: z.iso.datetime().optional().describe('When that ends at the latest, if it is known.'),
   reason: z.string().optional().describe('Why the last attempt failed.'),
@@ -229,7 +242,9 @@ function groupView({ group: name, oldestMs, ...others }: Group): z.output<typeof
   const { topics, ordered, maxAttempts, maxInFlight, paused, owner, depth, inFlight, retrying, deadLetters } = others;
   const oldestAt = oldestMs === null ? null : new Date(oldestMs).toISOString();
   const figures = { owner, depth, oldestAt, inFlight, retrying, deadLetters };
-  return { name, topics, filter: others.filter, ordered, maxAttempts, maxInFlight, paused, ...figures };
+  const { filter, rateLimit, maxDepth, keepResults } = others;
+  const limits = { maxAttempts, maxInFlight, rateLimit, maxDepth };
+  return { name, topics, filter, ordered, ...limits, keepResults, paused, ...figures };
 }
 
 function unsettledView({ key, publishedMs, atMs, ...others }: WaitingMessage): z.output<typeof unsettledMessageSchema> {

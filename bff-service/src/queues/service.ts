@@ -1,5 +1,6 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import type { ServiceImpl } from '@connectrpc/connect';
+import { definedOnly } from '@grapevine/shared/cluster-client/defined-only.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type { ResponseOf } from '@grapevine/shared/contracts/operations.ts';
 import {
@@ -31,7 +32,9 @@ export function queuesService(ports: StreamPorts): ServiceImpl<typeof Queues> {
   const { cluster } = ports;
   return {
     work: (requests, context) => work(ports, callerOf(context, 'work'), requests),
-    async define({ group, topics, filter, ordered, maxAttempts, maxInFlight, paused, skipBeforeMs }, context) {
+    async define(request, context) {
+      const { group, topics, filter, ordered, maxAttempts, maxInFlight, paused, skipBeforeMs } = request;
+      const { rateLimit, maxDepth, keepResults } = request;
       const caller = callerOf(context, 'defineGroup');
       const settings = withNodeNames({
         topics: topics.length === 0 ? undefined : topics,
@@ -39,6 +42,9 @@ export function queuesService(ports: StreamPorts): ServiceImpl<typeof Queues> {
         ordered,
         maxAttempts: given(maxAttempts),
         maxInFlight: given(maxInFlight),
+        rateLimit: rateLimit && (rateLimit.jobs === 0 ? null : { jobs: rateLimit.jobs, perMs: rateLimit.perMs }),
+        maxDepth: maxDepth === 0 ? null : maxDepth,
+        keepResults,
         paused,
         skipBeforeMs: given(Number(skipBeforeMs)),
       });
@@ -93,13 +99,15 @@ export function queuesService(ports: StreamPorts): ServiceImpl<typeof Queues> {
 }
 
 function reportView(report: ResponseOf<'inspectGroup'>): MessageInitShape<typeof InspectResponseSchema> {
-  const { ordered, maxAttempts, maxInFlight, inFlight, unsettled, next } = report;
+  const { ordered, maxAttempts, maxInFlight, rateLimit, maxDepth, keepResults, inFlight, unsettled, next } = report;
   return {
     ...figuresOf(report),
     filter: filterView(report.filter),
     ordered,
     maxAttempts,
     maxInFlight,
+    ...definedOnly({ rateLimit, maxDepth }),
+    keepResults,
     inFlight,
     unsettled: unsettled.map(({ key, publishedMs, atMs = 0, reason = '', behind = '', ...message }) => {
       const times = { publishedMs: BigInt(publishedMs), untilMs: BigInt(Math.round(atMs)) };

@@ -4,6 +4,14 @@ import { builder } from './builder.ts';
 import { groupOf, QueueGroupType, queueRules } from './queue-group.ts';
 import { givenFilter, SelectionFilterInput } from './selection.ts';
 
+const RateLimitInput = builder.inputType('RateLimitInput', {
+  description: 'All workers of a group together get at most `jobs` in any `perMs` milliseconds. Every attempt counts.',
+  fields: (t) => ({
+    jobs: t.int({ required: true, description: '1 to 100,000.' }),
+    perMs: t.int({ required: true, description: 'At most a day.' }),
+  }),
+});
+
 builder.mutationFields((t) => ({
   defineQueueGroup: t.field({
     type: QueueGroupType,
@@ -25,6 +33,14 @@ builder.mutationFields((t) => ({
       maxInFlight: t.arg.int({
         description: 'Messages that workers can have at the same time: 1 to 1,000. Default: 1,000.',
       }),
+      rateLimit: t.arg({ type: RateLimitInput, description: 'Null ends the limit. Default: none.' }),
+      maxDepth: t.arg.int({
+        description:
+          'With about so many unsettled messages, publishes to its topics fail with `QUEUE_FULL`. Null ends the limit. Default: none.',
+      }),
+      keepResults: t.arg.boolean({
+        description: 'Keeps the results of all jobs, also of those that do not ask for it. Default: false.',
+      }),
       paused: t.arg.boolean({ description: 'Lets its messages wait. Workers can still settle those that they have.' }),
       skipBefore: t.arg({
         type: 'DateTime',
@@ -40,6 +56,9 @@ builder.mutationFields((t) => ({
         ordered: args.ordered ?? undefined,
         maxAttempts: args.maxAttempts ?? undefined,
         maxInFlight: args.maxInFlight ?? undefined,
+        rateLimit: args.rateLimit,
+        maxDepth: args.maxDepth,
+        keepResults: args.keepResults ?? undefined,
         paused: args.paused ?? undefined,
         skipBeforeMs: args.skipBefore?.getTime(),
       });

@@ -1,10 +1,15 @@
 import { operations } from '@grapevine/shared/contracts/operations.ts';
-import type { Group } from '@grapevine/shared/contracts/queue-api.ts';
+import type { Group, RateLimit } from '@grapevine/shared/contracts/queue-api.ts';
 import { groupNameSchema } from '@grapevine/shared/contracts/queue-api.ts';
 import { parseInput } from '@grapevine/shared/http/parse.ts';
 import { builder, type FieldRules } from './builder.ts';
 import { readSize, readTopicCursor, topicCursor } from './page-arguments.ts';
 import { SelectionFilterType } from './selection.ts';
+
+const RateLimitType = builder.objectRef<RateLimit>('RateLimit').implement({
+  description: 'All workers of a group together get at most `jobs` in any `perMs` milliseconds.',
+  fields: (t) => ({ jobs: t.exposeInt('jobs'), perMs: t.exposeInt('perMs') }),
+});
 
 export const QueueGroupType = builder.objectRef<Group>('QueueGroup').implement({
   description:
@@ -24,6 +29,12 @@ export const QueueGroupType = builder.objectRef<Group>('QueueGroup').implement({
       description: 'After this many failed attempts, a message becomes a dead letter.',
     }),
     maxInFlight: t.exposeInt('maxInFlight', { description: 'Messages that workers can have at the same time.' }),
+    rateLimit: t.expose('rateLimit', { type: RateLimitType, nullable: true }),
+    maxDepth: t.exposeInt('maxDepth', {
+      nullable: true,
+      description: 'With about so many unsettled messages, publishes to its topics fail with `QUEUE_FULL`.',
+    }),
+    keepResults: t.exposeBoolean('keepResults', { description: 'Whether the results of all jobs are kept.' }),
     paused: t.exposeBoolean('paused', { description: 'Whether its messages wait until the group continues.' }),
     owner: t.exposeString('owner', {
       nullable: true,

@@ -14,7 +14,7 @@ const UnsettledMessageType = builder.objectRef<WaitingMessage>('UnsettledMessage
     attempts: t.exposeInt('attempts', { description: 'Failed attempts so far.' }),
     why: t.exposeString('why', {
       description:
-        'Why it is not delivered now: `no-worker`, `in-flight`, `recording`, `retry`, `scheduled`, `key` (an earlier message with its key is not settled), `previous-owner` (a worker may still have a message with its key), `damaged` (it waits for its own repair), `repair` (an earlier message is damaged and may have its key), `in-flight-limit`, `paused` or `backlog`. Later releases can add reasons.',
+        'Why it is not delivered now: `no-worker`, `in-flight`, `recording`, `retry`, `scheduled`, `key` (an earlier message with its key is not settled), `previous-owner` (a worker may still have a message with its key), `damaged` (it waits for its own repair), `repair` (an earlier message is damaged and may have its key), `in-flight-limit`, `rate-limit`, `paused` or `backlog`. Later releases can add reasons.',
     }),
     until: t.field({
       type: 'DateTime',

@@ -14,6 +14,14 @@ export interface WorkOptions {
   readonly onLeaseLost?: (error: Error, job: Job) => void;
 }
 
+/** All workers of a group together get at most `jobs` in any `perMs` milliseconds. Every attempt counts. */
+export interface RateLimit {
+  /** At most 100,000. */
+  readonly jobs: number;
+  /** At most a day. */
+  readonly perMs: number;
+}
+
 /** Settings of a group. Those that are left out stay as they are. */
 export interface GroupSettings {
   /** The topics whose messages the group processes, at most 16. Default: the one with its name. */
@@ -26,6 +34,12 @@ export interface GroupSettings {
   readonly maxAttempts?: number;
   /** Messages that workers can have at the same time: at most 1,000, which is the default. */
   readonly maxInFlight?: number;
+  /** Null ends the limit. */
+  readonly rateLimit?: RateLimit | null;
+  /** With about so many unsettled messages, publishes to its topics wait, and then fail with `QUEUE_FULL`. Null ends the limit. */
+  readonly maxDepth?: number | null;
+  /** Keeps the results of all jobs, also of those that do not ask for it. */
+  readonly keepResults?: boolean;
   /** While a group is paused, its messages wait. */
   readonly paused?: boolean;
   /** A new group skips messages that were published before this time. */
@@ -36,6 +50,8 @@ export interface GroupSettings {
 export interface GroupReport {
   readonly topics: readonly string[];
   readonly filter?: MessageFilter;
+  readonly rateLimit?: RateLimit;
+  readonly maxDepth?: number;
   readonly paused: boolean;
   /** Messages that are not settled. */
   readonly depth: number;
@@ -51,6 +67,8 @@ export interface GroupReport {
 interface GroupFigures {
   readonly topics: readonly string[];
   readonly filter?: MessageFilter;
+  readonly rateLimit?: RateLimit;
+  readonly maxDepth?: number;
   readonly paused: boolean;
   readonly depth: string;
   readonly oldestMs: string;
@@ -75,12 +93,20 @@ export class Queue {
 
   /** Changes how the group works. Topics, filter and order cannot change once it has delivered messages. */
   async define(settings: GroupSettings, { signal }: Pick<WorkOptions, 'signal'> = {}): Promise<void> {
-    // The API takes 0 for a setting that was left out.
-    for (const name of ['maxAttempts', 'maxInFlight'] as const) {
+    // The API takes 0 for a setting that was left out, or for no limit.
+    for (const name of ['maxAttempts', 'maxInFlight', 'maxDepth'] as const) {
       if (settings[name] === 0) throw new RangeError(`Expected ${name} of at least 1, found 0.`);
     }
-    const { skipBefore, ...rest } = settings;
-    const body = { ...rest, ...(skipBefore === undefined ? {} : { skipBeforeMs: msOf(skipBefore) }) };
+    const { skipBefore, rateLimit, maxDepth, ...rest } = settings;
+    if (rateLimit !== undefined && rateLimit !== null && !(rateLimit.jobs > 0)) {
+      throw new RangeError(`Expected rateLimit.jobs of at least 1, found ${rateLimit.jobs}.`);
+    }
+    const body = {
+      ...rest,
+      rateLimit: rateLimit === null ? {} : rateLimit,
+      maxDepth: maxDepth === null ? 0 : maxDepth,
+      skipBeforeMs: skipBefore === undefined ? undefined : msOf(skipBefore),
+    };
     await this.#call('Define', body, signal);
   }
 
@@ -103,6 +129,8 @@ export class Queue {
     return {
       topics: report.topics,
       ...(report.filter && { filter: report.filter }),
+      ...(report.rateLimit && { rateLimit: report.rateLimit }),
+      ...(report.maxDepth !== undefined && { maxDepth: report.maxDepth }),
       paused: report.paused,
       depth: Number(report.depth),
       oldest: oldestMs === 0 ? undefined : new Date(oldestMs),

@@ -28,6 +28,12 @@ export const limits = {
   groupTopics: 16,
   /** Messages that the workers of a group can have at the same time. A crash of the owner repeats them. */
   inFlight: 1_000,
+  /** Jobs in one period of a rate limit. The owner of the group remembers the time of each. */
+  rateJobs: 100_000,
+  /** Longest period of a rate limit, in milliseconds. The count is in memory, which a longer one would rarely outlast. */
+  ratePeriodMs: 86_400_000,
+  /** Highest `maxDepth` of a group. A node counts so many messages in about a second. */
+  depth: 1_000_000,
   /** Attempts that a group can make before a message counts as dead. */
   attempts: 1_000,
   /** Characters of the reason for which a job failed. Every node keeps it until the job is settled. */

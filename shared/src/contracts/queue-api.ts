@@ -94,6 +94,13 @@ export const extendRequestSchema = z.strictObject({ receipts: boundedList(receip
 export const extendResponseSchema = z.object({ leaseMs: z.array(z.number()) });
 export type ExtendResponse = z.infer<typeof extendResponseSchema>;
 
+/** Workers get at most `jobs` in any `perMs` milliseconds, all together. */
+export const rateLimitSchema = z.strictObject({
+  jobs: z.int().min(1).max(limits.rateJobs),
+  perMs: z.int().min(1).max(limits.ratePeriodMs),
+});
+export type RateLimit = z.output<typeof rateLimitSchema>;
+
 /** Settings of a group. Those that are left out stay as they are; a new group has the defaults. */
 export const groupSettingsSchema = z.strictObject({
   /** Default: the topic with the name of the group. Topics, filter and order cannot change once the group has delivered messages. */
@@ -106,6 +113,12 @@ export const groupSettingsSchema = z.strictObject({
   maxAttempts: z.int().min(1).max(limits.attempts).optional(),
   /** Messages that workers can have at the same time. Default: 1,000. */
   maxInFlight: z.int().min(1).max(limits.inFlight).optional(),
+  /** Every attempt counts. Null: none, which is the default. */
+  rateLimit: rateLimitSchema.nullable().optional(),
+  /** With so many unsettled messages, publishes to its topics fail with `QUEUE_FULL`. Null: no limit, which is the default. */
+  maxDepth: z.int().min(1).max(limits.depth).nullable().optional(),
+  /** Whether the results of all jobs are kept, also of those that do not ask for it. Default: no. */
+  keepResults: z.boolean().optional(),
   /** Whether messages wait until the group continues. Workers keep what they have. Default: no. */
   isPaused: z.boolean().optional(),
   /** A new group skips messages that were published before this time, in milliseconds since 1970. Other groups ignore it. */
@@ -146,6 +159,9 @@ export const groupSummarySchema = z.object({
   isOrdered: z.boolean(),
   maxAttempts: count,
   maxInFlight: count,
+  rateLimit: rateLimitSchema.optional(),
+  maxDepth: count.optional(),
+  keepResults: z.boolean().default(false),
   isPaused: z.boolean(),
   /** Messages that are not settled, whatever they wait for. */
   depth: count,
@@ -217,6 +233,6 @@ export const voteResponseSchema = z.object({
   isRecovering: z.boolean(),
   /** The voters that this one considers unfit to own groups. */
   doubts: z.array(z.string()),
-  /** Whether the voter can deliver groups with a filter. Release 0.2.0 cannot. */
-  knowsFilters: z.boolean().default(false),
+  /** Whether the voter follows the rules that release 0.2.0 lacks, such as a filter. */
+  knowsAddedRules: z.boolean().default(false),
 });

@@ -13,6 +13,8 @@ const groupSchema = z.object({
   ordered: z.boolean(),
   maxAttempts: z.number(),
   maxInFlight: z.number(),
+  rateLimit: z.object({ jobs: z.number(), perMs: z.number() }).nullable(),
+  maxDepth: z.number().nullable(),
   paused: z.boolean(),
   owner: z.string().nullable(),
   depth: z.number(),
@@ -24,7 +26,7 @@ const groupSchema = z.object({
 export type QueueGroup = z.infer<typeof groupSchema>;
 
 const groupFields =
-  'name topics filter { key author headers } ordered maxAttempts maxInFlight paused owner depth oldestAt inFlight retrying deadLetters';
+  'name topics filter { key author headers } ordered maxAttempts maxInFlight rateLimit { jobs perMs } maxDepth paused owner depth oldestAt inFlight retrying deadLetters';
 const nextSchema = z.object({ hasNextPage: z.boolean(), endCursor: z.string().nullable() });
 
 export const groupsSchema = z.object({ queueGroups: z.object({ nodes: z.array(groupSchema), pageInfo: nextSchema }) });

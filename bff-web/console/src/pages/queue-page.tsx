@@ -11,7 +11,7 @@ import {
   removeGroupSchema,
 } from '../api/queues.ts';
 import { usePolledQuery } from '../api/use-polled-query.ts';
-import { count, counted, duration, printable } from '../format.ts';
+import { count, counted, duration, milliseconds, printable } from '../format.ts';
 import { ConfirmDialog } from '../parts/confirm-dialog.tsx';
 import { DeadLetters } from '../parts/dead-letters.tsx';
 import { Facts } from '../parts/facts.tsx';
@@ -97,13 +97,15 @@ function conditionsOf({ headers, ...fields }: NonNullable<QueueGroup['filter']>)
 
 function factsOf(group: QueueGroup) {
   const { topics, ordered, maxAttempts, maxInFlight, owner, depth, oldestAt, inFlight, retrying, deadLetters } = group;
+  const { rateLimit, maxDepth } = group;
   return [
-    ['Unsettled messages', count(depth)],
+    ['Unsettled messages', maxDepth === null ? count(depth) : `${count(depth)} of ${count(maxDepth)}`],
     ['Oldest', oldestAt === null ? '–' : duration(Date.now() - Date.parse(oldestAt))],
     ['In flight', `${count(inFlight ?? 0)} of ${count(maxInFlight)}`],
     ['Retrying', count(retrying)],
     ['Dead letters', count(deadLetters)],
     ['Attempts', `at most ${count(maxAttempts)}`],
+    ['Rate limit', rateLimit === null ? 'none' : `${count(rateLimit.jobs)} in ${milliseconds(rateLimit.perMs)}`],
     ['Order', ordered ? 'by key, one at a time' : 'none'],
     ['Filter', group.filter === null ? 'none' : <span class="stranger">{printable(conditionsOf(group.filter))}</span>],
     ['Delivered by', owner === null ? '–' : <a href={links.node(owner)}>{owner}</a>],

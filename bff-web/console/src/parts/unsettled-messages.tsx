@@ -102,6 +102,12 @@ function Why({ message: { why, until, behind } }: { readonly message: UnsettledM
           <Badge tone="unreachable" words="workers to finish" />: they have as many messages as the group allows
         </>
       );
+    case 'rate-limit':
+      return (
+        <>
+          <Badge tone="waiting" words="the rate limit" /> of the group, at least until {at}
+        </>
+      );
     case 'paused':
       return <Badge tone="unreachable" words="the group to resume" />;
     case 'recording':

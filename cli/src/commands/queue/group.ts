@@ -4,6 +4,7 @@ import { z } from 'zod';
 import type { GatewayClient } from '../../calls/gateway-client.ts';
 import { CommandError } from '../../command-error.ts';
 import { printableJson } from '../../terminal/printable.ts';
+import { rateLimitText } from './rate-limit.ts';
 
 export const groupHelp = 'the name of the group';
 
@@ -15,6 +16,9 @@ export const groupSchema = z.looseObject({
   ordered: z.boolean(),
   maxAttempts: z.int(),
   maxInFlight: z.int(),
+  rateLimit: z.object({ jobs: z.int(), perMs: z.int() }).optional(),
+  maxDepth: z.int().optional(),
+  keepResults: z.boolean().optional(),
   paused: z.boolean(),
   owner: z.string().nullable(),
   depth: z.int(),
@@ -31,13 +35,17 @@ export function pathOf(group: string): string {
 }
 
 /** How a group delivers, in one line. */
-export function settingsOf({ topics, filter, ordered, maxAttempts, maxInFlight, paused }: Group): string {
+export function settingsOf(group: Group): string {
+  const { topics, filter, ordered, maxAttempts, maxInFlight, rateLimit, maxDepth, keepResults, paused } = group;
   const parts = [
     `Reads ${topics.join(', ')}`,
     ...(filter === undefined ? [] : [`only ${printableJson(filter)}`]),
     ...(ordered ? ['in order of each key'] : []),
     `${maxAttempts} attempts`,
     `at most ${maxInFlight} in flight`,
+    ...(rateLimit === undefined ? [] : [`rate limit ${rateLimitText(rateLimit)}`]),
+    ...(maxDepth === undefined ? [] : [`full at ${maxDepth} unsettled`]),
+    ...(keepResults === true ? ['keeps results'] : []),
     ...(paused ? ['paused'] : []),
   ];
   return parts.join(' · ');

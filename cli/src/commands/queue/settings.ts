@@ -1,4 +1,5 @@
 import { limits } from '@grapevine/shared/contracts/limits.ts';
+import type { RateLimit } from '@grapevine/shared/contracts/queue-api.ts';
 import type { Command } from 'commander';
 import { type GatewayClient, gatewayFor } from '../../calls/gateway-client.ts';
 import { addTargetOptions, type TargetOptions } from '../../calls/target.ts';
@@ -9,12 +10,17 @@ import { addFilterOptions, type FilterOptions, filterOf } from '../../terminal/f
 import { parsePastTime } from '../../terminal/past-time.ts';
 import { wholeNumber } from '../../terminal/whole-number.ts';
 import { groupHelp, groupSchema, pathOf, requireGroup, settingsOf } from './group.ts';
+import { parseRateLimit } from './rate-limit.ts';
 
 interface DefineOptions extends TargetOptions, FilterOptions {
   readonly topic?: readonly string[];
   readonly ordered?: boolean;
   readonly maxAttempts?: number;
   readonly maxInFlight?: number;
+  /** False ends the limit. */
+  readonly rateLimit?: RateLimit | false;
+  readonly maxDepth?: number | false;
+  readonly keepResults?: boolean;
   readonly skipBefore?: string;
 }
 
@@ -47,6 +53,16 @@ export function addDefine(queue: Command, context: Context): void {
       `messages that workers can have at the same time (default: ${limits.inFlight})`,
       wholeNumber(1, limits.inFlight),
     )
+    .option('--rate-limit <jobs/period>', 'most jobs for all workers together, such as 100/m or 5/10s', parseRateLimit)
+    .option('--no-rate-limit', 'deliver at any rate (default)')
+    .option(
+      '--max-depth <count>',
+      'unsettled messages at which publishes to its topics fail with QUEUE_FULL',
+      wholeNumber(1, limits.depth),
+    )
+    .option('--no-max-depth', 'accept any number (default)')
+    .option('--keep-results', 'keep the results of all jobs')
+    .option('--no-keep-results', 'keep only those of jobs that ask for it (default)')
     .option('--skip-before <time>', 'skip earlier messages, for a new group; 1s skips all that exist', parsePastTime)
     .addHelpText(
       'after',
@@ -57,19 +73,23 @@ Exit codes: ${exitCodes.ok} defined · ${exitCodes.failed} refused · ${exitCode
 Examples:
   grapevine queue define audit --topic invoices refunds --ordered
   grapevine queue define invoices --max-attempts 10
+  grapevine queue define mails --rate-limit 100/m --max-depth 10000
   grapevine queue define eu-invoices --topic invoices --header region=eu`,
     );
   addFilterOptions(command);
   addTargetOptions(command);
   command.action(async (group: string, options: DefineOptions) => {
     const client = await gatewayFor(context, options);
-    const { topic: topics, ordered, maxAttempts, maxInFlight, skipBefore } = options;
+    const { topic: topics, ordered, maxAttempts, maxInFlight, rateLimit, maxDepth, keepResults, skipBefore } = options;
     await change(context, client, group, {
       topics,
       filter: filterOf(options),
       ordered,
       maxAttempts,
       maxInFlight,
+      rateLimit: rateLimit === false ? null : rateLimit,
+      maxDepth: maxDepth === false ? null : maxDepth,
+      keepResults,
       skipBefore,
     });
   });

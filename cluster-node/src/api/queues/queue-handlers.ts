@@ -56,7 +56,7 @@ export function queueHandlers(
         vector: encodeToken(vector),
         isRecovering,
         doubts: [...doubts],
-        knowsFilters: true,
+        knowsAddedRules: true,
       };
     },
   };

@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 import { isSkippedBy } from './job-filter.ts';
 import { SingleNode } from './queues.fixture.ts';
 import { decodeRecord, encodeRecord } from './record-bytes.ts';
-import { toStoredRules } from './stored-filter.ts';
+import { toStoredRules } from './stored-rules.ts';
 
 const filter = { author: 'ada' };
 const [ada, bob] = [{ author: 'ada' }, { author: 'bob' }];

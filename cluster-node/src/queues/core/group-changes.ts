@@ -97,7 +97,9 @@ function publishedSince(wallMs: number, { reader, applied }: ChangePorts): LogRa
 }
 
 function hasSameLimits(a: GroupRules, b: GroupRules): boolean {
-  return a.maxAttempts === b.maxAttempts && a.maxInFlight === b.maxInFlight && a.isPaused === b.isPaused;
+  const names = ['maxAttempts', 'maxInFlight', 'maxDepth', 'keepsResults', 'isPaused'] as const;
+  const hasSameRate = a.rateLimit?.jobs === b.rateLimit?.jobs && a.rateLimit?.perMs === b.rateLimit?.perMs;
+  return hasSameRate && names.every((name) => a[name] === b[name]);
 }
 
 /** Whether two groups would deliver the same messages in the same order. */

@@ -5,6 +5,7 @@ import { Backlog } from './backlog.ts';
 import { clockTolerance } from './clock-tolerance.ts';
 import type { Confirmed } from './confirmations.ts';
 import { decide, type FailedMessage } from './decision.ts';
+import type { DeliveryRates } from './delivery-rates.ts';
 import type { DeadLetter, Delivery, QueueEffect, Receipt, Refusal, Settlement, SettlementResult } from './events.ts';
 import type { GroupState } from './group-state.ts';
 import { holdOf, leaseRecords } from './lease-records.ts';
@@ -45,6 +46,7 @@ export interface GroupQueuePorts {
   readonly isGone: (place: Place, runMs: number) => boolean;
   /** Monotonic time at which this owner first read each damaged message. */
   readonly damageFoundMs: PlaceMap<number>;
+  readonly rates: DeliveryRates;
   /** The epoch of this owner's claim. */
   readonly epoch: number;
   /** Returns a token that is later than all before. */
@@ -221,6 +223,10 @@ export class GroupQueue {
     atMs = Math.min(atMs, this.#dropAgainMs);
     for (const { deadlineMs } of this.#wants) atMs = Math.min(atMs, deadlineMs);
     if (!mayDeliver || this.#isHalted(isReplaying) || this.#isFull) return atMs;
+    const limitedUntilMs = this.#ports.rates.waitsUntilMs(this.state, now.monotonicMs);
+    if (limitedUntilMs !== undefined) return Math.min(atMs, limitedUntilMs);
+    // The confirmation of the promised messages comes first.
+    if (this.#rateRoom(now) <= 0) return atMs;
     const skippedMs = now.monotonicMs + this.#backlog.skippedFromMs - now.wallMs;
     return Math.min(atMs, skippedMs, this.#schedule.wakeAtMs(now));
   }
@@ -349,7 +355,11 @@ export class GroupQueue {
     const reason = this.#schedule.explain(message, now);
     const awaitsRepair = reason?.kind === 'retry' && message.retryMs === this.#repairWait.untilMs(message.position);
     if (awaitsRepair) return { kind: 'repair', untilMs: reason.atMs };
-    return reason ?? { kind: this.#isFull || this.#suspects.isDetained(message) ? 'in-flight-limit' : 'no-worker' };
+    if (reason !== undefined) return reason;
+    const limitedUntilMs = this.#ports.rates.waitsUntilMs(this.state, now.monotonicMs);
+    if (limitedUntilMs !== undefined)
+      return { kind: 'rate-limit', untilMs: now.wallMs + limitedUntilMs - now.monotonicMs };
+    return { kind: this.#isFull || this.#suspects.isDetained(message) ? 'in-flight-limit' : 'no-worker' };
   }
 
   /**
@@ -364,6 +374,13 @@ export class GroupQueue {
   /** Whether workers have as many messages as they may have at the same time. */
   get #isFull(): boolean {
     return this.inFlight >= this.state.rules.maxInFlight;
+  }
+
+  /** How many messages the rate limit allows now. Those that are promised count once their worker gets them. */
+  #rateRoom({ monotonicMs }: Now): number {
+    const room = this.#ports.rates.room(this.state, monotonicMs);
+    if (room === Number.POSITIVE_INFINITY) return room;
+    return this.#promised.values().reduce((left, { length }) => left - length, room);
   }
 
   #leased(): Message[] {
@@ -478,7 +495,8 @@ export class GroupQueue {
   #deliver(now: Now): void {
     for (let want = this.#wants[0]; want !== undefined; want = this.#wants[0]) {
       const messages: Message[] = [];
-      while (messages.length < want.count && !this.#isFull) {
+      const count = Math.min(want.count, this.#rateRoom(now));
+      while (messages.length < count && !this.#isFull) {
         const message = this.#suspects.take() ?? this.#schedule.take(now);
         if (message === undefined) break;
         // A settlement of the previous owner can arrive late.
@@ -534,6 +552,7 @@ export class GroupQueue {
       };
       deliveries.push(position.repetition === undefined ? delivery : { ...delivery, runMs });
     }
+    this.#ports.rates.delivered(this.state, deliveries.length, monotonicMs);
     this.#ports.emit({ type: 'leased', ticket, deliveries });
   }
 

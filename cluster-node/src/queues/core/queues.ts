@@ -7,6 +7,7 @@ import { Checkpoints } from './checkpoints.ts';
 import { ClaimBoard } from './claim-board.ts';
 import { clockTolerance } from './clock-tolerance.ts';
 import { type Confirmation, Confirmations, type Confirmed } from './confirmations.ts';
+import { DeliveryRates } from './delivery-rates.ts';
 import type { DeadLetter, QueueEffect, QueueEvent, Refusal } from './events.ts';
 import {
   type Change,
@@ -62,6 +63,7 @@ interface Tenure {
   /** Monotonic time at which the leases that earlier owners did not write down have ended, and a record can say so. */
   accountAtMs: number;
   readonly damageFoundMs: PlaceMap<number>;
+  readonly rates: DeliveryRates;
   /** Groups with workers. */
   readonly queues: Map<string, GroupQueue>;
 }
@@ -198,6 +200,11 @@ export class Queues {
     queue.load(now);
     // So that it is removed if it stays without workers.
     this.#touched.add(queue);
+  }
+
+  /** The groups that the log mentions and that read a topic. */
+  reading(topic: string): Iterable<GroupState> {
+    return this.#groups.reading(topic);
   }
 
   /** Whether a group has to process a message of this topic. Retention must not erase it, but can send `expire` to the owner. */
@@ -508,6 +515,7 @@ export class Queues {
       changes: this.#changeWriter(claim, () => tenure),
       accountAtMs: monotonicMs + this.#options.leaseMs * clockTolerance,
       damageFoundMs: new PlaceMap(),
+      rates: new DeliveryRates(this.#groups.all(), monotonicMs),
       queues: new Map(),
     };
     this.#tenures.set(claim.slot, tenure);
@@ -567,6 +575,7 @@ export class Queues {
         state,
         isGone: (place, runMs) => this.#ports.isGone(group, place, runMs),
         damageFoundMs: tenure.damageFoundMs,
+        rates: tenure.rates,
         epoch: tenure.claim.epoch,
         nextToken: () => this.#nextToken(tenure),
         emit: (effect) => this.#emit(effect),

@@ -16,7 +16,7 @@
  * 11 call       group · id 8 · u16 × (origin 16 · seq u48 · token)
  *
  * group     u8 length + ASCII                     token    epoch u48 · counter u48
- * rules     flags u8 (1: ordered, 2: paused) · attempts u16 · in flight u16 · topics u16 × (u8 length + ASCII); see stored-filter.ts
+ * rules     flags u8 (1: ordered, 2: paused) · attempts u16 · in flight u16 · topics u16 × (u8 length + ASCII); see stored-rules.ts
  * ranges    u16 × (origin 16 · u16 × (from u48 · end u48))
  * failures  u16 × (origin 16 · seq u48 · run in ms since 1970 u48 · attempts u16 · next attempt in ms since 1970 u48 · reason u16 length + UTF-8)
  * holds     u16 × (origin 16 · seq u48 · run u48 · token · attempt u16 · held for u48 ms · lease u48 ms)
@@ -43,7 +43,7 @@ import type {
   Release,
   Token,
 } from './records.ts';
-import { fromStoredRules, type StoredRules, toStoredRules } from './stored-filter.ts';
+import { fromStoredRules, type StoredRules, toStoredRules } from './stored-rules.ts';
 
 const version = 1;
 const kinds = [

@@ -1,5 +1,6 @@
 import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
 import type { MessageFilter } from '@grapevine/shared/contracts/message-filter.ts';
+import type { RateLimit } from '@grapevine/shared/contracts/queue-api.ts';
 import type { Range } from './range-set.ts';
 
 /** The position of a message. */
@@ -38,6 +39,12 @@ export interface GroupRules {
   readonly maxAttempts: number;
   /** Messages that workers can have at the same time. */
   readonly maxInFlight: number;
+  /** Deliveries to all workers together. */
+  readonly rateLimit?: RateLimit | undefined;
+  /** With so many unsettled messages, nodes refuse new ones. */
+  readonly maxDepth?: number | undefined;
+  /** Whether the results of all jobs are kept, also of those that do not ask for it. */
+  readonly keepsResults?: boolean | undefined;
   /** Whether messages stay where they are until the group continues. */
   readonly isPaused: boolean;
 }

@@ -17,6 +17,8 @@ export type WaitingReason =
   | { readonly kind: 'repair'; readonly untilMs: number }
   /** Workers have as many messages as a group can have in flight. */
   | { readonly kind: 'in-flight-limit' }
+  /** Workers have got as many messages as the rate limit of the group allows. */
+  | { readonly kind: 'rate-limit'; readonly untilMs: number }
   /** The group is paused. */
   | { readonly kind: 'paused' }
   /** Many messages come before it. */

@@ -34,7 +34,7 @@ export interface Backlogs {
   readonly unsettled: number;
   readonly inFlight: number;
   readonly deadLetters: number;
-  /** How long a message has been waiting for a worker, at most. Those of paused groups do not count. */
+  /** How long a message has been waiting for a worker, at most. Those of paused groups, and those that wait for a rate limit, do not count. */
   readonly oldestReadyMs: number;
 }
 
@@ -169,6 +169,8 @@ export class BacklogFigures {
     for await (const message of unsettledMessages(store, state)) {
       const now = driver.now();
       const reason = driver.queues.explain(state.group, message, now);
+      // The messages after it wait for the same limit.
+      if (reason?.kind === 'rate-limit') return undefined;
       const sinceMs = this.#readyAtMs(state, message);
       // Without any workers, the group is not in memory, and there is no reason.
       const isReady = sinceMs < now.wallMs && (reason === undefined || needsWorker.has(reason.kind));

@@ -96,7 +96,7 @@ export class GroupReports {
   async #summary(group: string): Promise<GroupSummary> {
     const { driver, node } = this.#parts;
     const state = this.#stateOf(group);
-    const { topics, filter, isOrdered, maxAttempts, maxInFlight, isPaused } = state.rules;
+    const { topics, keepsResults = false, ...limits } = state.rules;
     // Without enough voters, the owner cannot deliver.
     const ownerOrigin = driver.hasQuorum ? driver.queues.ownerOf(group) : undefined;
     const owner =
@@ -104,7 +104,7 @@ export class GroupReports {
     const { depth, oldestMs } = await this.#depths.of(state);
     const { depth: deadLetters } = await this.#depths.of(this.#stateOf(deadLetterTopic(group)));
     const inFlight = driver.queues.inFlight(group) ?? null;
-    const rules = { topics: [...topics], ...(filter && { filter }), isOrdered, maxAttempts, maxInFlight, isPaused };
+    const rules = { ...limits, topics: [...topics], keepResults: keepsResults };
     return { group, owner, ...rules, depth, oldestMs, retrying: state.retrying, deadLetters, inFlight };
   }
 
@@ -151,6 +151,7 @@ export class GroupReports {
       case 'in-flight':
       case 'previous-owner':
       case 'repair':
+      case 'rate-limit':
         return { why: reason.kind, atMs: reason.untilMs };
       case 'retry':
       case 'scheduled':

@@ -195,8 +195,8 @@ export class QueueDriver implements Stoppable {
     return this.#voters.survey();
   }
 
-  votersWithoutFilters(): Promise<string[]> {
-    return this.#voters.withoutFilters();
+  votersWithoutAddedRules(): Promise<string[]> {
+    return this.#voters.withoutAddedRules();
   }
 
   now(): Now {

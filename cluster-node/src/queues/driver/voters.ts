@@ -12,7 +12,7 @@ export interface VoteQuestion extends VoteRequest {
 export interface Vote extends VoteResponse {
   readonly doubts: Doubts;
   /** Whether its release can deliver groups with a filter. */
-  readonly knowsFilters?: boolean | undefined;
+  readonly knowsAddedRules?: boolean | undefined;
 }
 
 /** Returns the vote of a member; undefined if it belongs to a release without work queues. Rejects if it does not respond in time. */
@@ -109,9 +109,9 @@ export class Voters {
     return { vectors, needed: majorityOf(voters.length) - ownVotes };
   }
 
-  /** Asks all running voters now. Returns the names of those whose release cannot deliver groups with a filter. */
-  async withoutFilters(): Promise<string[]> {
-    return [...(await this.#askRunning())].flatMap(([name, vote]) => (vote?.knowsFilters === true ? [] : [name]));
+  /** Asks all running voters now. Returns the names of those whose release lacks the rules of `addedRulesSchema`. */
+  async withoutAddedRules(): Promise<string[]> {
+    return [...(await this.#askRunning())].flatMap(([name, vote]) => (vote?.knowsAddedRules === true ? [] : [name]));
   }
 
   /** Whether each running voter has responded or failed to. Until then, `available` lacks voters only because this node has just started. */

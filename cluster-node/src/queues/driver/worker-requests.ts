@@ -1,7 +1,5 @@
 import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
-import { definedOnly } from '@grapevine/shared/cluster-client/defined-only.ts';
 import type { Message } from '@grapevine/shared/contracts/message.ts';
-import { normalFilter } from '@grapevine/shared/contracts/message-filter.ts';
 import type {
   ExtendResponse,
   GroupList,
@@ -23,6 +21,7 @@ import { messageJson } from '../../storage/views/message-json.ts';
 import type { CompleteEntry } from '../../storage/views/stored-entry.ts';
 import type { Delivery, Outcome } from '../core/events.ts';
 import { preferredOwner, slotOf } from '../core/slots.ts';
+import { addedSettingIn, givenRules } from './given-rules.ts';
 import { isGone } from './gone-messages.ts';
 import { GroupReports } from './group-reports.ts';
 import { type Found, JobMessages, type JobMessagesParts } from './job-messages.ts';
@@ -124,15 +123,14 @@ export class WorkerRequests implements QueueService {
     await this.#confirmed({ type: 'abandon', group, calls });
   }
 
-  async define(group: string, { topics, skipBeforeMs, ...rules }: GroupSettings): Promise<void> {
+  async define(group: string, { skipBeforeMs, ...settings }: GroupSettings): Promise<void> {
     const dead = deadLetterTopic(group);
-    if (topics?.includes(dead) === true) {
+    if (settings.topics?.includes(dead) === true) {
       throw new GrapevineError('INVALID_ARGUMENT', `topics: a group cannot read its own dead letters, ${dead}.`);
     }
-    if (normalFilter(rules.filter) !== undefined) await this.#requireFilters();
-    const given = topics === undefined ? rules : { ...rules, topics: [...new Set(topics)].sort() };
-    // Settings that were left out would replace others.
-    await this.#confirmed({ type: 'define', group, rules: definedOnly(given), skipBeforeMs });
+    const added = addedSettingIn(settings);
+    if (added !== undefined) await this.#requireAddedRules(added);
+    await this.#confirmed({ type: 'define', group, rules: givenRules(settings), skipBeforeMs });
   }
 
   async remove(group: string): Promise<void> {
@@ -166,13 +164,13 @@ export class WorkerRequests implements QueueService {
     this.#stop.abort();
   }
 
-  /** Any voter can become the owner of a group, and one of release 0.2.0 would not deliver it. */
-  async #requireFilters(): Promise<void> {
-    const old = await this.#parts.driver.votersWithoutFilters();
+  /** Any voter can become the owner of a group, and one of release 0.2.0 would not follow this setting. */
+  async #requireAddedRules(setting: string): Promise<void> {
+    const old = await this.#parts.driver.votersWithoutAddedRules();
     if (old.length === 0) return;
     throw new GrapevineError(
       'INVALID_ARGUMENT',
-      `filter: expected release 0.3.0 on all voters; upgrade ${old.join(', ')} first.`,
+      `${setting}: expected release 0.3.0 on all voters; upgrade ${old.join(', ')} first.`,
     );
   }
 

@@ -12,7 +12,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file grapevine/v1/queues.proto.
  */
 export const file_grapevine_v1_queues: GenFile = /*@__PURE__*/
-  fileDesc("ChlncmFwZXZpbmUvdjEvcXVldWVzLnByb3RvEgxncmFwZXZpbmUudjEi2wEKDURlZmluZVJlcXVlc3QSDQoFZ3JvdXAYASABKAkSDgoGdG9waWNzGAIgAygJEhQKB29yZGVyZWQYAyABKAhIAIgBARIUCgxtYXhfYXR0ZW1wdHMYBCABKA0SFQoNbWF4X2luX2ZsaWdodBgFIAEoDRITCgZwYXVzZWQYBiABKAhIAYgBARIWCg5za2lwX2JlZm9yZV9tcxgHIAEoBBIkCgZmaWx0ZXIYCCABKAsyFC5ncmFwZXZpbmUudjEuRmlsdGVyQgoKCF9vcmRlcmVkQgkKB19wYXVzZWQiEAoORGVmaW5lUmVzcG9uc2UiHgoNUmVtb3ZlUmVxdWVzdBINCgVncm91cBgBIAEoCSIQCg5SZW1vdmVSZXNwb25zZSI9CgxMZWFzZVJlcXVlc3QSDQoFZ3JvdXAYASABKAkSDQoFY291bnQYAiABKA0SDwoHd2FpdF9tcxgDIAEoDSIwCg1MZWFzZVJlc3BvbnNlEh8KBGpvYnMYASADKAsyES5ncmFwZXZpbmUudjEuSm9iIpEBCgNKb2ISJgoHbWVzc2FnZRgBIAEoCzIVLmdyYXBldmluZS52MS5NZXNzYWdlEg8KB3JlY2VpcHQYAiABKAkSFQoNZmVuY2luZ190b2tlbhgDIAEoBBIPCgdhdHRlbXB0GAQgASgNEhAKCGxlYXNlX21zGAUgASgNEhcKD2lkZW1wb3RlbmN5X2tleRgGIAEoCSJNCg1TZXR0bGVSZXF1ZXN0Eg0KBWdyb3VwGAEgASgJEi0KC3NldHRsZW1lbnRzGAIgAygLMhguZ3JhcGV2aW5lLnYxLlNldHRsZW1lbnQieQoKU2V0dGxlbWVudBIPCgdyZWNlaXB0GAEgASgJEiYKB291dGNvbWUYAiABKA4yFS5ncmFwZXZpbmUudjEuT3V0Y29tZRIOCgZyZWFzb24YAyABKAkSFQoIZGVsYXlfbXMYBCABKA1IAIgBAUILCglfZGVsYXlfbXMiQQoOU2V0dGxlUmVzcG9uc2USLwoHcmVzdWx0cxgBIAMoDjIeLmdyYXBldmluZS52MS5TZXR0bGVtZW50UmVzdWx0IjAKDUV4dGVuZFJlcXVlc3QSDQoFZ3JvdXAYASABKAkSEAoIcmVjZWlwdHMYAiADKAkiIgoORXh0ZW5kUmVzcG9uc2USEAoIbGVhc2VfbXMYASADKA0iXAoLV29ya1JlcXVlc3QSDQoFZ3JvdXAYASABKAkSDwoHY3JlZGl0cxgCIAEoDRItCgtzZXR0bGVtZW50cxgDIAMoCzIYLmdyYXBldmluZS52MS5TZXR0bGVtZW50IlkKDFdvcmtSZXNwb25zZRIeCgNqb2IYASABKAsyES5ncmFwZXZpbmUudjEuSm9iEikKB3NldHRsZWQYAiADKAsyGC5ncmFwZXZpbmUudjEuU2V0dGxlZEpvYiJNCgpTZXR0bGVkSm9iEg8KB3JlY2VpcHQYASABKAkSLgoGcmVzdWx0GAIgASgOMh4uZ3JhcGV2aW5lLnYxLlNldHRsZW1lbnRSZXN1bHQiPQoOSW5zcGVjdFJlcXVlc3QSDQoFZ3JvdXAYASABKAkSDQoFbGltaXQYAiABKA0SDQoFYWZ0ZXIYAyABKAkiwgIKD0luc3BlY3RSZXNwb25zZRIOCgZ0b3BpY3MYASADKAkSDwoHb3JkZXJlZBgCIAEoCBIUCgxtYXhfYXR0ZW1wdHMYAyABKA0SDQoFb3duZXIYBCABKAkSEQoJaW5fZmxpZ2h0GAUgASgNEjEKCXVuc2V0dGxlZBgGIAMoCzIeLmdyYXBldmluZS52MS5VbnNldHRsZWRNZXNzYWdlEgwKBG5leHQYByABKAkSFQoNbWF4X2luX2ZsaWdodBgIIAEoDRIOCgZwYXVzZWQYCSABKAgSDQoFZGVwdGgYCiABKAQSEQoJb2xkZXN0X21zGAsgASgEEhAKCHJldHJ5aW5nGAwgASgNEhQKDGRlYWRfbGV0dGVycxgNIAEoBBIkCgZmaWx0ZXIYDiABKAsyFC5ncmFwZXZpbmUudjEuRmlsdGVyIi8KDVJlcGxheVJlcXVlc3QSDQoFZ3JvdXAYASABKAkSDwoHZnJvbV9tcxgCIAEoBCIQCg5SZXBsYXlSZXNwb25zZSIxChFMaXN0R3JvdXBzUmVxdWVzdBINCgVsaW1pdBgBIAEoDRINCgVhZnRlchgCIAEoCSJHChJMaXN0R3JvdXBzUmVzcG9uc2USIwoGZ3JvdXBzGAEgAygLMhMuZ3JhcGV2aW5lLnYxLkdyb3VwEgwKBG5leHQYAiABKAkijgEKBUdyb3VwEgwKBG5hbWUYASABKAkSDgoGdG9waWNzGAIgAygJEg4KBnBhdXNlZBgDIAEoCBINCgVvd25lchgEIAEoCRINCgVkZXB0aBgFIAEoBBIRCglvbGRlc3RfbXMYBiABKAQSEAoIcmV0cnlpbmcYByABKA0SFAoMZGVhZF9sZXR0ZXJzGAggASgEIqEBChBVbnNldHRsZWRNZXNzYWdlEgoKAmlkGAEgASgJEg0KBXRvcGljGAIgASgJEgsKA2tleRgDIAEoCRIQCghhdHRlbXB0cxgEIAEoDRILCgN3aHkYBSABKAkSEAoIdW50aWxfbXMYBiABKAQSDgoGcmVhc29uGAcgASgJEg4KBmJlaGluZBgIIAEoCRIUCgxwdWJsaXNoZWRfbXMYCSABKAQqcAoHT3V0Y29tZRIXChNPVVRDT01FX1VOU1BFQ0lGSUVEEAASEAoMT1VUQ09NRV9ET05FEAESEQoNT1VUQ09NRV9SRVRSWRACEhIKDk9VVENPTUVfUkVKRUNUEAMSEwoPT1VUQ09NRV9SRUxFQVNFEAQqcAoQU2V0dGxlbWVudFJlc3VsdBIhCh1TRVRUTEVNRU5UX1JFU1VMVF9VTlNQRUNJRklFRBAAEh0KGVNFVFRMRU1FTlRfUkVTVUxUX1NFVFRMRUQQARIaChZTRVRUTEVNRU5UX1JFU1VMVF9MQVRFEAIyiQUKBlF1ZXVlcxJDCgZEZWZpbmUSGy5ncmFwZXZpbmUudjEuRGVmaW5lUmVxdWVzdBocLmdyYXBldmluZS52MS5EZWZpbmVSZXNwb25zZRJDCgZSZW1vdmUSGy5ncmFwZXZpbmUudjEuUmVtb3ZlUmVxdWVzdBocLmdyYXBldmluZS52MS5SZW1vdmVSZXNwb25zZRJACgVMZWFzZRIaLmdyYXBldmluZS52MS5MZWFzZVJlcXVlc3QaGy5ncmFwZXZpbmUudjEuTGVhc2VSZXNwb25zZRJDCgZTZXR0bGUSGy5ncmFwZXZpbmUudjEuU2V0dGxlUmVxdWVzdBocLmdyYXBldmluZS52MS5TZXR0bGVSZXNwb25zZRJDCgZFeHRlbmQSGy5ncmFwZXZpbmUudjEuRXh0ZW5kUmVxdWVzdBocLmdyYXBldmluZS52MS5FeHRlbmRSZXNwb25zZRJBCgRXb3JrEhkuZ3JhcGV2aW5lLnYxLldvcmtSZXF1ZXN0GhouZ3JhcGV2aW5lLnYxLldvcmtSZXNwb25zZSgBMAESSwoHSW5zcGVjdBIcLmdyYXBldmluZS52MS5JbnNwZWN0UmVxdWVzdBodLmdyYXBldmluZS52MS5JbnNwZWN0UmVzcG9uc2UiA5ACARJDCgZSZXBsYXkSGy5ncmFwZXZpbmUudjEuUmVwbGF5UmVxdWVzdBocLmdyYXBldmluZS52MS5SZXBsYXlSZXNwb25zZRJUCgpMaXN0R3JvdXBzEh8uZ3JhcGV2aW5lLnYxLkxpc3RHcm91cHNSZXF1ZXN0GiAuZ3JhcGV2aW5lLnYxLkxpc3RHcm91cHNSZXNwb25zZSIDkAIBYgZwcm90bzM", [file_grapevine_v1_messages]);
+  fileDesc("ChlncmFwZXZpbmUvdjEvcXVldWVzLnByb3RvEgxncmFwZXZpbmUudjEi2gIKDURlZmluZVJlcXVlc3QSDQoFZ3JvdXAYASABKAkSDgoGdG9waWNzGAIgAygJEhQKB29yZGVyZWQYAyABKAhIAIgBARIUCgxtYXhfYXR0ZW1wdHMYBCABKA0SFQoNbWF4X2luX2ZsaWdodBgFIAEoDRITCgZwYXVzZWQYBiABKAhIAYgBARIWCg5za2lwX2JlZm9yZV9tcxgHIAEoBBIkCgZmaWx0ZXIYCCABKAsyFC5ncmFwZXZpbmUudjEuRmlsdGVyEisKCnJhdGVfbGltaXQYCSABKAsyFy5ncmFwZXZpbmUudjEuUmF0ZUxpbWl0EhYKCW1heF9kZXB0aBgKIAEoDUgCiAEBEhkKDGtlZXBfcmVzdWx0cxgLIAEoCEgDiAEBQgoKCF9vcmRlcmVkQgkKB19wYXVzZWRCDAoKX21heF9kZXB0aEIPCg1fa2VlcF9yZXN1bHRzIikKCVJhdGVMaW1pdBIMCgRqb2JzGAEgASgNEg4KBnBlcl9tcxgCIAEoDSIQCg5EZWZpbmVSZXNwb25zZSIeCg1SZW1vdmVSZXF1ZXN0Eg0KBWdyb3VwGAEgASgJIhAKDlJlbW92ZVJlc3BvbnNlIj0KDExlYXNlUmVxdWVzdBINCgVncm91cBgBIAEoCRINCgVjb3VudBgCIAEoDRIPCgd3YWl0X21zGAMgASgNIjAKDUxlYXNlUmVzcG9uc2USHwoEam9icxgBIAMoCzIRLmdyYXBldmluZS52MS5Kb2IikQEKA0pvYhImCgdtZXNzYWdlGAEgASgLMhUuZ3JhcGV2aW5lLnYxLk1lc3NhZ2USDwoHcmVjZWlwdBgCIAEoCRIVCg1mZW5jaW5nX3Rva2VuGAMgASgEEg8KB2F0dGVtcHQYBCABKA0SEAoIbGVhc2VfbXMYBSABKA0SFwoPaWRlbXBvdGVuY3lfa2V5GAYgASgJIk0KDVNldHRsZVJlcXVlc3QSDQoFZ3JvdXAYASABKAkSLQoLc2V0dGxlbWVudHMYAiADKAsyGC5ncmFwZXZpbmUudjEuU2V0dGxlbWVudCJ5CgpTZXR0bGVtZW50Eg8KB3JlY2VpcHQYASABKAkSJgoHb3V0Y29tZRgCIAEoDjIVLmdyYXBldmluZS52MS5PdXRjb21lEg4KBnJlYXNvbhgDIAEoCRIVCghkZWxheV9tcxgEIAEoDUgAiAEBQgsKCV9kZWxheV9tcyJBCg5TZXR0bGVSZXNwb25zZRIvCgdyZXN1bHRzGAEgAygOMh4uZ3JhcGV2aW5lLnYxLlNldHRsZW1lbnRSZXN1bHQiMAoNRXh0ZW5kUmVxdWVzdBINCgVncm91cBgBIAEoCRIQCghyZWNlaXB0cxgCIAMoCSIiCg5FeHRlbmRSZXNwb25zZRIQCghsZWFzZV9tcxgBIAMoDSJcCgtXb3JrUmVxdWVzdBINCgVncm91cBgBIAEoCRIPCgdjcmVkaXRzGAIgASgNEi0KC3NldHRsZW1lbnRzGAMgAygLMhguZ3JhcGV2aW5lLnYxLlNldHRsZW1lbnQiWQoMV29ya1Jlc3BvbnNlEh4KA2pvYhgBIAEoCzIRLmdyYXBldmluZS52MS5Kb2ISKQoHc2V0dGxlZBgCIAMoCzIYLmdyYXBldmluZS52MS5TZXR0bGVkSm9iIk0KClNldHRsZWRKb2ISDwoHcmVjZWlwdBgBIAEoCRIuCgZyZXN1bHQYAiABKA4yHi5ncmFwZXZpbmUudjEuU2V0dGxlbWVudFJlc3VsdCI9Cg5JbnNwZWN0UmVxdWVzdBINCgVncm91cBgBIAEoCRINCgVsaW1pdBgCIAEoDRINCgVhZnRlchgDIAEoCSKrAwoPSW5zcGVjdFJlc3BvbnNlEg4KBnRvcGljcxgBIAMoCRIPCgdvcmRlcmVkGAIgASgIEhQKDG1heF9hdHRlbXB0cxgDIAEoDRINCgVvd25lchgEIAEoCRIRCglpbl9mbGlnaHQYBSABKA0SMQoJdW5zZXR0bGVkGAYgAygLMh4uZ3JhcGV2aW5lLnYxLlVuc2V0dGxlZE1lc3NhZ2USDAoEbmV4dBgHIAEoCRIVCg1tYXhfaW5fZmxpZ2h0GAggASgNEg4KBnBhdXNlZBgJIAEoCBINCgVkZXB0aBgKIAEoBBIRCglvbGRlc3RfbXMYCyABKAQSEAoIcmV0cnlpbmcYDCABKA0SFAoMZGVhZF9sZXR0ZXJzGA0gASgEEiQKBmZpbHRlchgOIAEoCzIULmdyYXBldmluZS52MS5GaWx0ZXISKwoKcmF0ZV9saW1pdBgPIAEoCzIXLmdyYXBldmluZS52MS5SYXRlTGltaXQSFgoJbWF4X2RlcHRoGBAgASgNSACIAQESFAoMa2VlcF9yZXN1bHRzGBEgASgIQgwKCl9tYXhfZGVwdGgiLwoNUmVwbGF5UmVxdWVzdBINCgVncm91cBgBIAEoCRIPCgdmcm9tX21zGAIgASgEIhAKDlJlcGxheVJlc3BvbnNlIjEKEUxpc3RHcm91cHNSZXF1ZXN0Eg0KBWxpbWl0GAEgASgNEg0KBWFmdGVyGAIgASgJIkcKEkxpc3RHcm91cHNSZXNwb25zZRIjCgZncm91cHMYASADKAsyEy5ncmFwZXZpbmUudjEuR3JvdXASDAoEbmV4dBgCIAEoCSKOAQoFR3JvdXASDAoEbmFtZRgBIAEoCRIOCgZ0b3BpY3MYAiADKAkSDgoGcGF1c2VkGAMgASgIEg0KBW93bmVyGAQgASgJEg0KBWRlcHRoGAUgASgEEhEKCW9sZGVzdF9tcxgGIAEoBBIQCghyZXRyeWluZxgHIAEoDRIUCgxkZWFkX2xldHRlcnMYCCABKAQioQEKEFVuc2V0dGxlZE1lc3NhZ2USCgoCaWQYASABKAkSDQoFdG9waWMYAiABKAkSCwoDa2V5GAMgASgJEhAKCGF0dGVtcHRzGAQgASgNEgsKA3doeRgFIAEoCRIQCgh1bnRpbF9tcxgGIAEoBBIOCgZyZWFzb24YByABKAkSDgoGYmVoaW5kGAggASgJEhQKDHB1Ymxpc2hlZF9tcxgJIAEoBCpwCgdPdXRjb21lEhcKE09VVENPTUVfVU5TUEVDSUZJRUQQABIQCgxPVVRDT01FX0RPTkUQARIRCg1PVVRDT01FX1JFVFJZEAISEgoOT1VUQ09NRV9SRUpFQ1QQAxITCg9PVVRDT01FX1JFTEVBU0UQBCpwChBTZXR0bGVtZW50UmVzdWx0EiEKHVNFVFRMRU1FTlRfUkVTVUxUX1VOU1BFQ0lGSUVEEAASHQoZU0VUVExFTUVOVF9SRVNVTFRfU0VUVExFRBABEhoKFlNFVFRMRU1FTlRfUkVTVUxUX0xBVEUQAjKJBQoGUXVldWVzEkMKBkRlZmluZRIbLmdyYXBldmluZS52MS5EZWZpbmVSZXF1ZXN0GhwuZ3JhcGV2aW5lLnYxLkRlZmluZVJlc3BvbnNlEkMKBlJlbW92ZRIbLmdyYXBldmluZS52MS5SZW1vdmVSZXF1ZXN0GhwuZ3JhcGV2aW5lLnYxLlJlbW92ZVJlc3BvbnNlEkAKBUxlYXNlEhouZ3JhcGV2aW5lLnYxLkxlYXNlUmVxdWVzdBobLmdyYXBldmluZS52MS5MZWFzZVJlc3BvbnNlEkMKBlNldHRsZRIbLmdyYXBldmluZS52MS5TZXR0bGVSZXF1ZXN0GhwuZ3JhcGV2aW5lLnYxLlNldHRsZVJlc3BvbnNlEkMKBkV4dGVuZBIbLmdyYXBldmluZS52MS5FeHRlbmRSZXF1ZXN0GhwuZ3JhcGV2aW5lLnYxLkV4dGVuZFJlc3BvbnNlEkEKBFdvcmsSGS5ncmFwZXZpbmUudjEuV29ya1JlcXVlc3QaGi5ncmFwZXZpbmUudjEuV29ya1Jlc3BvbnNlKAEwARJLCgdJbnNwZWN0EhwuZ3JhcGV2aW5lLnYxLkluc3BlY3RSZXF1ZXN0Gh0uZ3JhcGV2aW5lLnYxLkluc3BlY3RSZXNwb25zZSIDkAIBEkMKBlJlcGxheRIbLmdyYXBldmluZS52MS5SZXBsYXlSZXF1ZXN0GhwuZ3JhcGV2aW5lLnYxLlJlcGxheVJlc3BvbnNlElQKCkxpc3RHcm91cHMSHy5ncmFwZXZpbmUudjEuTGlzdEdyb3Vwc1JlcXVlc3QaIC5ncmFwZXZpbmUudjEuTGlzdEdyb3Vwc1Jlc3BvbnNlIgOQAgFiBnByb3RvMw", [file_grapevine_v1_messages]);
 
 /**
  * @generated from message grapevine.v1.DefineRequest
@@ -71,6 +71,27 @@ export type DefineRequest = Message<"grapevine.v1.DefineRequest"> & {
    * @generated from field: grapevine.v1.Filter filter = 8;
    */
   filter?: Filter | undefined;
+
+  /**
+   * A limit without `jobs` ends the current one. Default: none.
+   *
+   * @generated from field: grapevine.v1.RateLimit rate_limit = 9;
+   */
+  rateLimit?: RateLimit | undefined;
+
+  /**
+   * With about so many unsettled messages, publishes to its topics fail with `QUEUE_FULL`. At most 1,000,000. Default: 0, which is no limit.
+   *
+   * @generated from field: optional uint32 max_depth = 10;
+   */
+  maxDepth?: number | undefined;
+
+  /**
+   * Keeps the results of all jobs, also of those that do not ask for it.
+   *
+   * @generated from field: optional bool keep_results = 11;
+   */
+  keepResults?: boolean | undefined;
 };
 
 /**
@@ -79,6 +100,34 @@ export type DefineRequest = Message<"grapevine.v1.DefineRequest"> & {
  */
 export const DefineRequestSchema: GenMessage<DefineRequest> = /*@__PURE__*/
   messageDesc(file_grapevine_v1_queues, 0);
+
+/**
+ * All workers of a group together get at most `jobs` in any `per_ms` milliseconds. Every attempt counts.
+ *
+ * @generated from message grapevine.v1.RateLimit
+ */
+export type RateLimit = Message<"grapevine.v1.RateLimit"> & {
+  /**
+   * At most 100,000.
+   *
+   * @generated from field: uint32 jobs = 1;
+   */
+  jobs: number;
+
+  /**
+   * At most a day.
+   *
+   * @generated from field: uint32 per_ms = 2;
+   */
+  perMs: number;
+};
+
+/**
+ * Describes the message grapevine.v1.RateLimit.
+ * Use `create(RateLimitSchema)` to create a new message.
+ */
+export const RateLimitSchema: GenMessage<RateLimit> = /*@__PURE__*/
+  messageDesc(file_grapevine_v1_queues, 1);
 
 /**
  * @generated from message grapevine.v1.DefineResponse
@@ -91,7 +140,7 @@ export type DefineResponse = Message<"grapevine.v1.DefineResponse"> & {
  * Use `create(DefineResponseSchema)` to create a new message.
  */
 export const DefineResponseSchema: GenMessage<DefineResponse> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 1);
+  messageDesc(file_grapevine_v1_queues, 2);
 
 /**
  * @generated from message grapevine.v1.RemoveRequest
@@ -108,7 +157,7 @@ export type RemoveRequest = Message<"grapevine.v1.RemoveRequest"> & {
  * Use `create(RemoveRequestSchema)` to create a new message.
  */
 export const RemoveRequestSchema: GenMessage<RemoveRequest> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 2);
+  messageDesc(file_grapevine_v1_queues, 3);
 
 /**
  * @generated from message grapevine.v1.RemoveResponse
@@ -121,7 +170,7 @@ export type RemoveResponse = Message<"grapevine.v1.RemoveResponse"> & {
  * Use `create(RemoveResponseSchema)` to create a new message.
  */
 export const RemoveResponseSchema: GenMessage<RemoveResponse> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 3);
+  messageDesc(file_grapevine_v1_queues, 4);
 
 /**
  * @generated from message grapevine.v1.LeaseRequest
@@ -152,7 +201,7 @@ export type LeaseRequest = Message<"grapevine.v1.LeaseRequest"> & {
  * Use `create(LeaseRequestSchema)` to create a new message.
  */
 export const LeaseRequestSchema: GenMessage<LeaseRequest> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 4);
+  messageDesc(file_grapevine_v1_queues, 5);
 
 /**
  * @generated from message grapevine.v1.LeaseResponse
@@ -171,7 +220,7 @@ export type LeaseResponse = Message<"grapevine.v1.LeaseResponse"> & {
  * Use `create(LeaseResponseSchema)` to create a new message.
  */
 export const LeaseResponseSchema: GenMessage<LeaseResponse> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 5);
+  messageDesc(file_grapevine_v1_queues, 6);
 
 /**
  * A message that one worker has.
@@ -226,7 +275,7 @@ export type Job = Message<"grapevine.v1.Job"> & {
  * Use `create(JobSchema)` to create a new message.
  */
 export const JobSchema: GenMessage<Job> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 6);
+  messageDesc(file_grapevine_v1_queues, 7);
 
 /**
  * @generated from message grapevine.v1.SettleRequest
@@ -250,7 +299,7 @@ export type SettleRequest = Message<"grapevine.v1.SettleRequest"> & {
  * Use `create(SettleRequestSchema)` to create a new message.
  */
 export const SettleRequestSchema: GenMessage<SettleRequest> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 7);
+  messageDesc(file_grapevine_v1_queues, 8);
 
 /**
  * @generated from message grapevine.v1.Settlement
@@ -288,7 +337,7 @@ export type Settlement = Message<"grapevine.v1.Settlement"> & {
  * Use `create(SettlementSchema)` to create a new message.
  */
 export const SettlementSchema: GenMessage<Settlement> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 8);
+  messageDesc(file_grapevine_v1_queues, 9);
 
 /**
  * @generated from message grapevine.v1.SettleResponse
@@ -307,7 +356,7 @@ export type SettleResponse = Message<"grapevine.v1.SettleResponse"> & {
  * Use `create(SettleResponseSchema)` to create a new message.
  */
 export const SettleResponseSchema: GenMessage<SettleResponse> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 9);
+  messageDesc(file_grapevine_v1_queues, 10);
 
 /**
  * @generated from message grapevine.v1.ExtendRequest
@@ -331,7 +380,7 @@ export type ExtendRequest = Message<"grapevine.v1.ExtendRequest"> & {
  * Use `create(ExtendRequestSchema)` to create a new message.
  */
 export const ExtendRequestSchema: GenMessage<ExtendRequest> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 10);
+  messageDesc(file_grapevine_v1_queues, 11);
 
 /**
  * @generated from message grapevine.v1.ExtendResponse
@@ -350,7 +399,7 @@ export type ExtendResponse = Message<"grapevine.v1.ExtendResponse"> & {
  * Use `create(ExtendResponseSchema)` to create a new message.
  */
 export const ExtendResponseSchema: GenMessage<ExtendResponse> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 11);
+  messageDesc(file_grapevine_v1_queues, 12);
 
 /**
  * @generated from message grapevine.v1.WorkRequest
@@ -383,7 +432,7 @@ export type WorkRequest = Message<"grapevine.v1.WorkRequest"> & {
  * Use `create(WorkRequestSchema)` to create a new message.
  */
 export const WorkRequestSchema: GenMessage<WorkRequest> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 12);
+  messageDesc(file_grapevine_v1_queues, 13);
 
 /**
  * Neither a job nor a settlement: a heartbeat. The first response is one.
@@ -407,7 +456,7 @@ export type WorkResponse = Message<"grapevine.v1.WorkResponse"> & {
  * Use `create(WorkResponseSchema)` to create a new message.
  */
 export const WorkResponseSchema: GenMessage<WorkResponse> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 13);
+  messageDesc(file_grapevine_v1_queues, 14);
 
 /**
  * @generated from message grapevine.v1.SettledJob
@@ -429,7 +478,7 @@ export type SettledJob = Message<"grapevine.v1.SettledJob"> & {
  * Use `create(SettledJobSchema)` to create a new message.
  */
 export const SettledJobSchema: GenMessage<SettledJob> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 14);
+  messageDesc(file_grapevine_v1_queues, 15);
 
 /**
  * @generated from message grapevine.v1.InspectRequest
@@ -460,7 +509,7 @@ export type InspectRequest = Message<"grapevine.v1.InspectRequest"> & {
  * Use `create(InspectRequestSchema)` to create a new message.
  */
 export const InspectRequestSchema: GenMessage<InspectRequest> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 15);
+  messageDesc(file_grapevine_v1_queues, 16);
 
 /**
  * @generated from message grapevine.v1.InspectResponse
@@ -553,6 +602,23 @@ export type InspectResponse = Message<"grapevine.v1.InspectResponse"> & {
    * @generated from field: grapevine.v1.Filter filter = 14;
    */
   filter?: Filter | undefined;
+
+  /**
+   * @generated from field: grapevine.v1.RateLimit rate_limit = 15;
+   */
+  rateLimit?: RateLimit | undefined;
+
+  /**
+   * Absent if the group has no limit.
+   *
+   * @generated from field: optional uint32 max_depth = 16;
+   */
+  maxDepth?: number | undefined;
+
+  /**
+   * @generated from field: bool keep_results = 17;
+   */
+  keepResults: boolean;
 };
 
 /**
@@ -560,7 +626,7 @@ export type InspectResponse = Message<"grapevine.v1.InspectResponse"> & {
  * Use `create(InspectResponseSchema)` to create a new message.
  */
 export const InspectResponseSchema: GenMessage<InspectResponse> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 16);
+  messageDesc(file_grapevine_v1_queues, 17);
 
 /**
  * @generated from message grapevine.v1.ReplayRequest
@@ -584,7 +650,7 @@ export type ReplayRequest = Message<"grapevine.v1.ReplayRequest"> & {
  * Use `create(ReplayRequestSchema)` to create a new message.
  */
 export const ReplayRequestSchema: GenMessage<ReplayRequest> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 17);
+  messageDesc(file_grapevine_v1_queues, 18);
 
 /**
  * @generated from message grapevine.v1.ReplayResponse
@@ -597,7 +663,7 @@ export type ReplayResponse = Message<"grapevine.v1.ReplayResponse"> & {
  * Use `create(ReplayResponseSchema)` to create a new message.
  */
 export const ReplayResponseSchema: GenMessage<ReplayResponse> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 18);
+  messageDesc(file_grapevine_v1_queues, 19);
 
 /**
  * @generated from message grapevine.v1.ListGroupsRequest
@@ -623,7 +689,7 @@ export type ListGroupsRequest = Message<"grapevine.v1.ListGroupsRequest"> & {
  * Use `create(ListGroupsRequestSchema)` to create a new message.
  */
 export const ListGroupsRequestSchema: GenMessage<ListGroupsRequest> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 19);
+  messageDesc(file_grapevine_v1_queues, 20);
 
 /**
  * @generated from message grapevine.v1.ListGroupsResponse
@@ -647,7 +713,7 @@ export type ListGroupsResponse = Message<"grapevine.v1.ListGroupsResponse"> & {
  * Use `create(ListGroupsResponseSchema)` to create a new message.
  */
 export const ListGroupsResponseSchema: GenMessage<ListGroupsResponse> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 20);
+  messageDesc(file_grapevine_v1_queues, 21);
 
 /**
  * @generated from message grapevine.v1.Group
@@ -709,7 +775,7 @@ export type Group = Message<"grapevine.v1.Group"> & {
  * Use `create(GroupSchema)` to create a new message.
  */
 export const GroupSchema: GenMessage<Group> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 21);
+  messageDesc(file_grapevine_v1_queues, 22);
 
 /**
  * @generated from message grapevine.v1.UnsettledMessage
@@ -740,7 +806,7 @@ export type UnsettledMessage = Message<"grapevine.v1.UnsettledMessage"> & {
   /**
    * Why it is not delivered now: `no-worker`, `in-flight`, `recording`, `retry`, `scheduled`, `key` (an earlier message with its key is not settled),
    * `previous-owner` (a worker may still have a message with its key), `damaged` (it waits for its own repair),
-   * `repair` (an earlier message is damaged and may have its key), `in-flight-limit`, `paused` or `backlog`.
+   * `repair` (an earlier message is damaged and may have its key), `in-flight-limit`, `rate-limit`, `paused` or `backlog`.
    *
    * @generated from field: string why = 5;
    */
@@ -780,7 +846,7 @@ export type UnsettledMessage = Message<"grapevine.v1.UnsettledMessage"> & {
  * Use `create(UnsettledMessageSchema)` to create a new message.
  */
 export const UnsettledMessageSchema: GenMessage<UnsettledMessage> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 22);
+  messageDesc(file_grapevine_v1_queues, 23);
 
 /**
  * What became of a job.
