@@ -9,7 +9,7 @@ import type { Logger } from 'pino';
 import type { DeliveryMetrics } from './delivery-metrics.ts';
 import { EndpointBreaker } from './endpoint-breaker.ts';
 import type { Receiver } from './receiver.ts';
-import { maxAttempts, retryDelayMs } from './retry-schedule.ts';
+import { maxAttemptsOf, retryDelayMs } from './retry-schedule.ts';
 
 /** The work queue of an endpoint. */
 export type EndpointQueue = Pick<Queue, 'define' | 'work' | 'inspect'>;
@@ -113,7 +113,8 @@ export class Endpoint implements Stoppable {
       try {
         // Only a new endpoint skips something: it begins with the messages that are published from now on.
         const skipBefore = new Date(this.#ports.clock.wallMs());
-        const { topics, filter, ordered } = this.#config;
+        const { topics, filter, ordered, retryDelaysMs } = this.#config;
+        const maxAttempts = maxAttemptsOf(retryDelaysMs);
         await queue.define({ topics, filter, ordered, maxAttempts, skipBefore }, { signal });
         if (this.#state.state === 'failed') {
           this.#reason = undefined;
@@ -185,7 +186,7 @@ export class Endpoint implements Stoppable {
       throw new RetryLater(reason, 0);
     }
     this.#breaker.failed(outcome, job.attempt);
-    const delayMs = Math.max(outcome.retryAfterMs ?? 0, retryDelayMs(job.attempt, random));
+    const delayMs = Math.max(outcome.retryAfterMs ?? 0, retryDelayMs(this.#config.retryDelaysMs, job.attempt, random));
     logger.warn({ ...delivery, reason, retryInMs: Math.round(delayMs) }, 'a webhook was not delivered');
     throw new RetryLater(reason, delayMs);
   }

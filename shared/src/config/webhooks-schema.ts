@@ -6,6 +6,15 @@ import { baseUrl, file, host, networks, port } from './fields.ts';
 
 /** Each endpoint waits for messages with a request of its own. */
 const maxEndpoints = 256;
+const minuteMs = 60_000;
+const hourMs = 60 * minuteMs;
+/** As Standard Webhooks recommends. Together they last three days. */
+const usualRetryDelaysMs = [
+  5_000,
+  5 * minuteMs,
+  30 * minuteMs,
+  ...[2, 5, 10, 14, 20, 24].map((hours) => hours * hourMs),
+];
 /** Base64 of 24 to 64 bytes, as the specification requires. */
 const secretPattern = /^(whsec_)?(?=.{32,88}$)([A-Za-z0-9+/]{4})*([A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/;
 /** Headers that describe the request itself. */
@@ -40,7 +49,7 @@ const endpoint = z.strictObject({
     .boolean()
     .default(false)
     .describe(
-      'Sends messages with the same key one after the other, in order. A message that fails then holds up the later ones of its key, for up to three days. Cannot change once messages were sent.',
+      'Sends messages with the same key one after the other, in order. A message that fails then holds up the later ones of its key, until its last retry. Cannot change once messages were sent.',
     ),
   secrets: z
     .array(z.string().regex(secretPattern, 'expected whsec_ followed by 24 to 64 bytes in base64'))
@@ -66,6 +75,13 @@ const endpoint = z.strictObject({
     .default(20_000)
     .describe(
       'Milliseconds within which the receiver must respond. Higher: a receiver that hangs occupies more connections.',
+    ),
+  retryDelaysMs: z
+    .array(z.int().min(100).max(limits.retryDelayMs))
+    .max(limits.attempts - 1)
+    .default(usualRetryDelaysMs)
+    .describe(
+      'Milliseconds before each retry of a webhook; one that still fails becomes a dead letter. Empty: no retries. Default: nine retries within three days.',
     ),
   concurrency: z
     .int()
