@@ -68,6 +68,8 @@ test('routes are shown as configured, with their defaults', async () => {
         DELETE: ['messages:erase', 'messages:post'],
       },
       requestHeaders: { set: {}, remove: [] },
+      keepHeaders: [],
+      claimHeaders: {},
       answerHeaders: { set: {}, remove: [] },
       longPoll: false,
     },
