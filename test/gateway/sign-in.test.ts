@@ -25,7 +25,10 @@ let gateway: RunningGateway;
 let http2Url: string;
 
 function authOf(signIn) {
-  const claims = { everyone: ['messages:read:users/{sub}/*', 'messages:read:rooms/{rooms}'] };
+  const claims = {
+    everyone: ['messages:read:users/{sub}/*', 'messages:read:rooms/{rooms}'],
+    grants: { groups: { staff: ['orders:read'] } },
+  };
   return {
     issuers: { id: { issuer: provider.url, audience: 'api', claims } },
     signIn: { ...provider.signIn, rate: { perSecond: 1_000, burst: 1_000 }, ...signIn },
@@ -38,7 +41,13 @@ async function startGateway(signIn = {}, settings = {}) {
     auth: authOf(signIn),
     cors: { origins: [app], credentials: true },
     upstreams: { calls: [http2Url] },
-    extraRoutes: [route('proxy', 'web'), route('dispatch', 'web'), route('http2', 'calls')],
+    extraRoutes: [
+      route('proxy', 'web'),
+      route('dispatch', 'web'),
+      route('http2', 'calls'),
+      { name: 'orders', path: '/orders', upstream: 'web', scopes: 'orders:read', claimHeaders: { 'x-email': 'email' } },
+      { name: 'overview', path: '/overview', scopes: 'authenticated', compose: { orders: { path: '/orders' } } },
+    ],
     ...settings,
   });
   started.web.upgradeWith(echoWebSocket);
@@ -273,6 +282,14 @@ describe('a session', () => {
     brief.clock.advance(60_000);
     await assertProblem(jar.fetch('/web/graphql', { headers: asUser }), 'SIGNED_OUT', /expired/);
     await closed;
+  });
+
+  test('has scopes and claims for own services, also in the parts of a composed route', async () => {
+    provider.claims.set('clerk', { groups: ['staff'] });
+    await assertProblem((await signedIn('ada')).fetch('/orders', { headers: asUser }), 'FORBIDDEN');
+    const response = await (await signedIn('clerk')).fetch('/overview', { headers: asUser });
+    assert.equal(response.status, 200, await response.text());
+    assert.equal(gateway.web.received.at(-1).headers['x-email'], 'clerk@example.org');
   });
 
   test('yields to a token', async () => {
