@@ -123,23 +123,6 @@ test('a principal is revoked after a confirmation, and appears in the list', asy
   await screen.page.setViewportSize({ width: 1_360, height: 900 });
 });
 
-test('a principal is revoked after a confirmation, and appears in the list', async () => {
-  await screen.go('#/revocations');
-  await screen.page.getByText('There are none.').waitFor();
-  await connect({ url: cluster.gateway, token: cluster.tokens.operator }).revoke({ tokenId: 'lost-phone' });
-  await screen.page.getByLabel('Principal', { exact: true }).fill('mallory');
-  await screen.page.getByRole('button', { name: 'Revoke…' }).click();
-  const dialog = screen.page.getByRole('dialog');
-  await dialog.getByText('Revoke all credentials of mallory?').waitFor();
-  await screen.picture('revoke');
-  await dialog.getByRole('button', { name: 'Revoke' }).click();
-  await screen.page.locator('tr', { hasText: 'mallory' }).filter({ hasText: 'operator' }).waitFor();
-  await screen.picture('revocations');
-  await screen.page.setViewportSize({ width: 360, height: 740 });
-  await screen.picture('revocations-phone');
-  await screen.page.setViewportSize({ width: 1_360, height: 900 });
-});
-
 test('a message comes with its proof, which the browser checks', async () => {
   const id = published.results[1]?.id ?? assert.fail();
   await screen.go(`#/messages/${id}`);
