@@ -1,6 +1,7 @@
 import type { Endpoint } from './endpoint.ts';
 import { consistencyEndpoints } from './routes/consistency.ts';
 import { deadLetterEndpoints } from './routes/dead-letters.ts';
+import { jobEndpoints } from './routes/jobs.ts';
 import { messageEndpoints } from './routes/message.ts';
 import { countEndpoints } from './routes/message-count.ts';
 import { outboxEndpoints } from './routes/outbox.ts';
@@ -27,6 +28,7 @@ export const endpoints: readonly Endpoint[] = [
   ...presenceEndpoints,
   ...schemaEndpoints,
   ...queueEndpoints,
+  ...jobEndpoints,
   ...deadLetterEndpoints,
   ...revocationEndpoints,
   ...consistencyEndpoints,

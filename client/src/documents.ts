@@ -8,6 +8,8 @@ import { messageFields } from './message.ts';
 /** With the place of a message in its log, which the command line and the console show. */
 const placedFields = `${messageFields} origin seq`;
 
+const jobFields = 'id state attempts why until reason progress result';
+
 const pageVariables =
   '$topic: String!, $first: Int, $after: String, $last: Int, $before: String, $newestPerKey: Boolean, $consistencyToken: String';
 const pageArguments =
@@ -68,6 +70,10 @@ export const documents = {
   event: messageErased(topic: $topic, since: $since) { id consistencyToken } }`,
   selectedMessageErased: `subscription ($topics: [String!], $since: String) {
   event: messageErased(topics: $topics, since: $since) { id consistencyToken } }`,
+
+  job: `query ($group: String!, $id: ID!) { job(group: $group, id: $id) { ${jobFields} } }`,
+  jobUpdates: `subscription ($group: String!, $ids: [ID!]!) {
+  event: jobUpdates(group: $group, ids: $ids) { ${jobFields} } }`,
 
   signal: 'mutation ($topic: String!, $body: JSON) { signal(topic: $topic, body: $body) }',
   signals: 'subscription ($topic: String!) { event: signals(topic: $topic) { topic author body } }',

@@ -1,4 +1,6 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
+import { type ProgressRequest, progressRequestSchema } from '@grapevine/shared/contracts/job-api.ts';
+import { jsonTextProblem } from '@grapevine/shared/contracts/json-text.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import {
   groupNameSchema,
@@ -9,7 +11,13 @@ import {
 } from '@grapevine/shared/contracts/queue-api.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { parseInput } from '@grapevine/shared/http/parse.ts';
-import { type JobSchema, Outcome, type Settlement, SettlementResult } from '../generated/grapevine/v1/queues_pb.ts';
+import {
+  type JobSchema,
+  Outcome,
+  type ProgressReport,
+  type Settlement,
+  SettlementResult,
+} from '../generated/grapevine/v1/queues_pb.ts';
 import { messageView } from '../messages/message-fields.ts';
 
 /** Throws `INVALID_ARGUMENT` if no group can have this name. */
@@ -33,6 +41,12 @@ export function settlementsOf(settlements: readonly Settlement[]): SettleRequest
   return parseInput(settleRequestSchema, { settlements: settlements.map(settlementOf) }, 'request').settlements;
 }
 
+/** Throws `INVALID_ARGUMENT`. */
+export function progressOf(reports: readonly ProgressReport[]): ProgressRequest {
+  const plain = reports.map(({ receipt, progress }) => ({ receipt, progress }));
+  return parseInput(progressRequestSchema, { reports: plain }, 'request');
+}
+
 export function resultView(result: SettleResponse['results'][number] | undefined): SettlementResult {
   return result === 'settled' ? SettlementResult.SETTLED : SettlementResult.LATE;
 }
@@ -42,12 +56,21 @@ function settlementOf({
   outcome,
   reason: text,
   delayMs,
+  result,
 }: Settlement): SettleRequestInput['settlements'][number] {
   // Workers send the texts of exceptions. An error about their length would end the worker, and repeat its other jobs.
   const reason = text.slice(0, limits.failureReason).toWellFormed();
   if (outcome === Outcome.REJECT) return { outcome: 'reject', receipt, reason };
   if (outcome === Outcome.RETRY) return { outcome: 'retry', receipt, reason, delayMs };
   if (outcome === Outcome.RELEASE) return { outcome: 'release', receipt };
-  if (outcome === Outcome.DONE || outcome === Outcome.UNSPECIFIED) return { outcome: 'done', receipt };
+  if (outcome === Outcome.DONE || outcome === Outcome.UNSPECIFIED) return doneWith(receipt, result);
   throw new GrapevineError('INVALID_ARGUMENT', `outcome: found ${outcome}, expected a value of Outcome.`);
+}
+
+/** A result that cannot be stored fails its job, and not the settlements of the others. Another attempt would return the same. */
+function doneWith(receipt: string, result: string): SettleRequestInput['settlements'][number] {
+  if (result === '') return { outcome: 'done', receipt };
+  const problem = jsonTextProblem(result, limits.resultBytes);
+  if (problem === undefined) return { outcome: 'done', receipt, result };
+  return { outcome: 'reject', receipt, reason: `The result of the job cannot be stored: ${problem}` };
 }

@@ -1,6 +1,9 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import type { ServiceImpl } from '@connectrpc/connect';
 import { definedOnly } from '@grapevine/shared/cluster-client/defined-only.ts';
+import { withReadTimeout } from '@grapevine/shared/cluster-client/read-timeout.ts';
+import { hashSchema } from '@grapevine/shared/contracts/identifiers.ts';
+import { jobIdsSchema } from '@grapevine/shared/contracts/job-api.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type { ResponseOf } from '@grapevine/shared/contracts/operations.ts';
 import {
@@ -17,8 +20,9 @@ import type { GroupSchema, InspectResponseSchema, Queues } from '../generated/gr
 import { given } from '../given.ts';
 import { filterView, givenFilter } from '../messages/filter.ts';
 import type { StreamPorts } from '../messages/stream-ports.ts';
-import { callerOf } from '../rpc/rpc-call.ts';
-import { groupOf, jobView, resultView, settlementsOf } from './jobs.ts';
+import { callerOf, cutterOf } from '../rpc/rpc-call.ts';
+import { statusView, watchJobs } from './job-statuses.ts';
+import { groupOf, jobView, progressOf, resultView, settlementsOf } from './jobs.ts';
 import { waitForJobs } from './wait-for-jobs.ts';
 import { work } from './work.ts';
 
@@ -83,6 +87,26 @@ export function queuesService(ports: StreamPorts): ServiceImpl<typeof Queues> {
       const request = parseInput(extendRequestSchema, { receipts }, 'request');
       const { leaseMs } = await cluster.call(caller, 'extend', { group: groupOf(group), ...request });
       return { leaseMs: leaseMs.map(Math.floor) };
+    },
+    async reportProgress({ group, reports }, context) {
+      await cluster.call(callerOf(context, 'reportProgress'), 'reportProgress', {
+        group: groupOf(group),
+        ...progressOf(reports),
+      });
+      return {};
+    },
+    async getJob({ group, id }, context) {
+      const caller = callerOf(context, 'readJobs');
+      return { job: statusView(await cluster.jobs.read(caller, groupOf(group), parseInput(hashSchema, id, 'id'))) };
+    },
+    async *watchJobs({ group, ids }, context) {
+      const responses = watchJobs(
+        ports,
+        callerOf(context, 'readJobs'),
+        groupOf(group),
+        parseInput(jobIdsSchema, ids, 'ids'),
+      );
+      yield* withReadTimeout(responses, { readTimeoutMs: ports.slowReaderMs, cut: cutterOf(context) });
     },
     async inspect({ group, limit, after }, context) {
       const caller = callerOf(context, 'inspectGroup');

@@ -160,7 +160,7 @@ test('jobs that a failed stream has not sent yet are handed back', async () => {
     heartbeatMs: 100,
   };
   const requests = new PassThrough({ objectMode: true });
-  requests.write({ group: 'cut', credits: 3, settlements: [] });
+  requests.write({ group: 'cut', credits: 3, settlements: [], progress: [] });
   const responses = work(ports, caller, requests);
   await until('a job arrives', async () => (await responses.next()).value.job);
   await responses.return();
@@ -182,7 +182,7 @@ test('a job that comes with a confirmation is handed back if the worker has left
   });
   const worker = { identity: { subject: 'ada', scopes }, signal: leave.signal };
   const requests = new PassThrough({ objectMode: true });
-  requests.write({ group: 'gone', credits: 1, settlements: [] });
+  requests.write({ group: 'gone', credits: 1, settlements: [], progress: [] });
   const ports = {
     cluster: service.client,
     clock: systemClock,
@@ -194,7 +194,8 @@ test('a job that comes with a confirmation is handed back if the worker has left
       requests.write({
         group: '',
         credits: 1,
-        settlements: [{ receipt: job.receipt, outcome: Outcome.DONE, reason: '' }],
+        settlements: [{ receipt: job.receipt, outcome: Outcome.DONE, reason: '', result: '' }],
+        progress: [],
       });
   }
   const { depth, inFlight } = await createClient(Queues, service.transport('gRPC')).inspect({ group: 'gone' });

@@ -7,7 +7,7 @@ import type { WorkRequest, WorkResponseSchema } from '../generated/grapevine/v1/
 import type { StreamPorts } from '../messages/stream-ports.ts';
 import { ReadAhead } from '../rpc/read-ahead.ts';
 import { handBack } from './hand-back.ts';
-import { groupOf, jobView, resultView, settlementsOf } from './jobs.ts';
+import { groupOf, jobView, progressOf, resultView, settlementsOf } from './jobs.ts';
 import { waitForJobs } from './wait-for-jobs.ts';
 
 type Response = MessageInitShape<typeof WorkResponseSchema>;
@@ -37,7 +37,7 @@ export async function* work(
   const incoming = new ReadAhead(requests, {
     maxItems: limits.leasedJobs,
     maxSize: limits.leasedJobs,
-    sizeOf: ({ settlements }) => settlements.length,
+    sizeOf: ({ settlements, progress }) => settlements.length + progress.length,
   });
   const stopReading = (): void => incoming.stop();
   worker.signal.addEventListener('abort', stopReading);
@@ -59,6 +59,7 @@ export async function* work(
       delivering ??= deliver(ports, delivery);
       // The end of the loop reports its error.
       delivering.catch((error: unknown) => writer.abort(error).catch(() => undefined));
+      await passOnProgress(ports, client, group, waiting);
       if (settlements.length === 0) continue;
       const { results, jobs } =
         count === 0
@@ -83,12 +84,25 @@ export async function* work(
 
 /** Returns how many of the waiting requests, from the first, fit into one call to the nodes. */
 function callSize(waiting: readonly WorkRequest[]): number {
-  let settlements = 0;
+  let [settlements, reports] = [0, 0];
   const end = waiting.findIndex((request) => {
     settlements += request.settlements.length;
-    return settlements > limits.leasedJobs;
+    reports += request.progress.length;
+    return Math.max(settlements, reports) > limits.leasedJobs;
   });
   return end === -1 ? waiting.length : end;
+}
+
+/** Throws `INVALID_ARGUMENT`. A report that does not reach the nodes is no reason to end the stream. */
+async function passOnProgress(
+  { cluster }: StreamPorts,
+  client: Caller,
+  group: string,
+  requests: readonly WorkRequest[],
+): Promise<void> {
+  const reports = requests.flatMap(({ progress }) => progress);
+  if (reports.length === 0) return;
+  await cluster.call(client, 'reportProgress', { group, ...progressOf(reports) }).catch(() => undefined);
 }
 
 /** Jobs that the client still accepts. */

@@ -19,6 +19,7 @@ import './queue-group.ts';
 import './define-group.ts';
 import './unsettled-message.ts';
 import './dead-letter.ts';
+import './job.ts';
 
 /** The complete schema; each type is defined in the file with its name. */
 export const schema = builder.toSchema();

@@ -23,6 +23,7 @@ import { clusterSource, type FeedSource } from './feeds/feed-source.ts';
 import { Feeds, type FeedsOptions, type MessagesRequest } from './feeds/feeds.ts';
 import { PulledEvents } from './feeds/pulled-events.ts';
 import type { ErasureEvent, MessageEvent, SubscriptionRequest } from './feeds/subscription.ts';
+import { JobWatches } from './job-watches.ts';
 import { OwnWrites } from './own-writes.ts';
 import { QueueCalls } from './queue-calls.ts';
 import { RelayCalls } from './relay-calls.ts';
@@ -73,6 +74,8 @@ export class ClusterClient implements Stoppable {
   readonly feeds: Feeds;
   /** For signals and presence. */
   readonly relays: RelayCalls;
+  /** The states and results of single jobs. */
+  readonly jobs: JobWatches;
   readonly #source: FeedSource;
   readonly #queues: QueueCalls;
   readonly #calls: ClusterCalls;
@@ -81,6 +84,7 @@ export class ClusterClient implements Stoppable {
   constructor(options: CallsOptions & Pick<FeedsOptions, 'maxSubscriptions'>) {
     this.#calls = new ClusterCalls(options);
     this.#queues = new QueueCalls(this.#calls);
+    this.jobs = new JobWatches(this.#queues, this.#calls.clock, this.#calls.self.identity.subject);
     this.relays = new RelayCalls(this.#calls);
     this.#source = clusterSource(this.#calls);
     this.feeds = new Feeds({ ...options, source: this.#source });

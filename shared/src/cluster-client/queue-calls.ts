@@ -25,6 +25,7 @@ interface GroupRequest {
   readonly group: string;
   readonly count?: number | undefined;
   readonly waitMs?: number | undefined;
+  readonly settlements?: readonly object[];
 }
 
 /**
@@ -64,7 +65,7 @@ export class QueueCalls {
     request: RequestOf<Name>,
   ): Promise<ResponseOf<Name>> {
     const operation: Operation = operations[name];
-    const { group, count = 1, waitMs = 0 } = request as unknown as GroupRequest;
+    const { group, count = 1, waitMs = 0, settlements = [] } = request as unknown as GroupRequest;
     let reported: Promise<void> | undefined;
     const beginAttempt = () => {
       const call = toHex(this.#calls.random.bytes(8));
@@ -74,11 +75,16 @@ export class QueueCalls {
       return { headers: { [leaseCallHeader]: call }, failed };
     };
     const leases = operation.method === 'POST' && operation.waits === 'forJobs';
-    const workGroup = name === 'work' && count === 1 && waitMs === 0 ? group : undefined;
+    const hasNewMembers = settlements.some((settlement) => Object.entries(settlement).some(isNewMember));
+    // Results can be too large for a shared request.
+    const workGroup = name === 'work' && count === 1 && waitMs === 0 && !hasNewMembers ? group : undefined;
     try {
       return await this.#search(caller, name, request, leases ? { beginAttempt, workGroup } : {});
     } catch (error) {
-      throw namingGroup(error, group);
+      const mayBeOldOwner = hasNewMembers && error instanceof GrapevineError && refusedBodies.has(error.code);
+      if (!mayBeOldOwner) throw namingGroup(error, group);
+      const plain = settlements.map((one) => Object.fromEntries(Object.entries(one).filter((m) => !isNewMember(m))));
+      return await this.callOwner(caller, name, Object.assign({}, request, { settlements: plain }));
     } finally {
       if (reported !== undefined && caller.signal?.aborted === true) {
         await Promise.race([reported, pause(reportMs, undefined)]);
@@ -110,6 +116,7 @@ export class QueueCalls {
         if (!(body instanceof GrapevineError)) return body;
         const isOwner = owner !== undefined || !this.#calls.hasOthers(new Set([...avoid, node]));
         if (isOwner && previousRelease.unknownOperations.has(name)) return {} as ResponseOf<Name>;
+        if (isOwner && previousRelease.missingOperations.has(name)) break;
         this.#owners.delete(group);
         this.#avoid(avoid, node);
       } catch (error) {
@@ -124,6 +131,8 @@ export class QueueCalls {
         lastAsked = next ?? owner;
       }
     }
+    const detail = `The owner of the group ${group} cannot do this. It needs release 0.3.0 and work queues.`;
+    throw new GrapevineError('UNAVAILABLE', detail, { retryAfterSeconds: 5 });
   }
 
   /** Looks for another node than one without work queues. */
@@ -131,6 +140,13 @@ export class QueueCalls {
     avoid.add(node);
     if (!this.#calls.hasOthers(avoid)) throw new GrapevineError('NO_QUORUM', 'None of the nodes has work queues.');
   }
+}
+
+/** BFFs have checked the settlements, so only a node of the previous release responds with these. */
+const refusedBodies: ReadonlySet<string> = new Set(['INVALID_ARGUMENT', 'PAYLOAD_TOO_LARGE']);
+
+function isNewMember([name, value]: [string, unknown]): boolean {
+  return previousRelease.newSettlementMembers.has(name) && value !== undefined;
 }
 
 /** Errors of the cluster name the group, which also tells gateways that they affect nothing else. */

@@ -10,6 +10,7 @@ const startPage: Pick<RouteInput, 'redirect' | 'scopes' | 'methods'> = {
   methods: [...pages],
 };
 const publishers = [...operations.publish.scope];
+const jobReaders = [...operations.readJobs.scope];
 const revokers = { read: [...operations.listRevocations.scope], write: [...operations.revoke.scope] };
 const webUsers = [operations.readPage.scope, ...publishers, 'cluster:revoke' as const];
 const schemaUsers = [...operations.readSchema.scope];
@@ -128,12 +129,23 @@ export const builtInRoutes: RouteInput[] = [
   { ...schemasApi, name: 'mobile-schema', path: '/mobile/v1/schemas/{pattern}/**' },
   { ...mobileCalls, name: 'mobile-revocations', path: '/mobile/v1/revocations', scopes: revokers },
   queuesApi,
+  {
+    ...queuesApi,
+    name: 'mobile-job',
+    path: '/mobile/v1/queues/{group}/jobs/{id}',
+    methods: [...pages],
+    engine: 'proxy',
+    longPoll: true,
+    scopes: jobReaders,
+  },
   { ...queuesApi, name: 'mobile-queue', path: '/mobile/v1/queues/{group}/**' },
   mobileApi,
   calls('service-publish', '/grapevine.v1.Messages/Publish', publishers),
   calls('service-publish-stream', '/grapevine.v1.Messages/PublishStream', publishers),
   calls('service-messages', '/grapevine.v1.Messages/**', operations.readPage.scope),
   { ...calls('service-lease', '/grapevine.v1.Queues/Lease', operations.lease.scope), longPoll: true },
+  calls('service-job', '/grapevine.v1.Queues/GetJob', jobReaders),
+  calls('service-watch-jobs', '/grapevine.v1.Queues/WatchJobs', jobReaders),
   calls('service-queues', '/grapevine.v1.Queues/**', operations.lease.scope),
   calls('service-signal', '/grapevine.v1.Presence/SendSignal', publishers),
   calls('service-join', '/grapevine.v1.Presence/Join', publishers),

@@ -38,6 +38,10 @@ export const limits = {
   attempts: 1_000,
   /** Characters of the reason for which a job failed. Every node keeps it until the job is settled. */
   failureReason: 200,
+  /** Bytes of JSON in the result of a job. Every node keeps it for as long as the job, and 100 share one write. */
+  resultBytes: 64 * 1024,
+  /** Bytes of JSON in the progress of a job. The owner of its group keeps it in memory. */
+  progressBytes: 1024,
   /** Longest delay before a job is retried, in milliseconds: as long as the last one in the schedule of Standard Webhooks. */
   retryDelayMs: 86_400_000,
   /** Origins in one consistency token: bounds what a forged token can make a node allocate (22 bytes each). */

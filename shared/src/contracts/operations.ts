@@ -9,6 +9,7 @@ import type { Scope } from '../identity/scopes.ts';
 import { maxDepth } from '../merkle/locate-difference.ts';
 import { forgetRequestSchema, forgetResponseSchema } from './forget.ts';
 import { hashSchema, originSchema } from './identifiers.ts';
+import * as jobs from './job-api.ts';
 import { limits } from './limits.ts';
 import { messageSchema } from './message.ts';
 import { messageCountSchema } from './message-count.ts';
@@ -246,6 +247,8 @@ const groupCommand = {
   response: nothing,
   repeatable: true,
 } as const;
+/** JSON in a string takes up to twice its size. */
+const settlementBytes = groupCommand.maxBytes + 2 * limits.leasedJobs * limits.resultBytes;
 const partQuery = z.strictObject({ limit: limitParameter, after: textParameter.optional() });
 
 /** A node whose work queues are off responds to these with `NOT_FOUND`. */
@@ -267,6 +270,7 @@ export const queueOperations = {
     ...groupCommand,
     path: '/v1/queues/:group/work',
     body: queues.workRequestSchema,
+    maxBytes: settlementBytes,
     response: queues.workResponseSchema,
     waits: 'forJobs',
   },
@@ -283,6 +287,7 @@ export const queueOperations = {
     ...groupCommand,
     path: '/v1/queues/:group/settle',
     body: queues.settleRequestSchema,
+    maxBytes: settlementBytes,
     response: queues.settleResponseSchema,
   },
   extend: {
@@ -290,6 +295,29 @@ export const queueOperations = {
     path: '/v1/queues/:group/extend',
     body: queues.extendRequestSchema,
     response: queues.extendResponseSchema,
+  },
+  /** Shows the readers of jobs how far these are. Reports about jobs that the worker no longer has are ignored. */
+  reportProgress: {
+    ...groupCommand,
+    path: '/v1/queues/:group/progress',
+    body: jobs.progressRequestSchema,
+    maxBytes: groupCommand.maxBytes + 2 * limits.leasedJobs * limits.progressBytes,
+  },
+  /** The states of jobs, for their authors and for callers that may work on the group. */
+  readJobs: {
+    ...groupCommand,
+    path: '/v1/queues/:group/jobs',
+    scope: ['queues:work', 'messages:write', 'messages:post'],
+    body: jobs.readJobsRequestSchema,
+    response: jobs.readJobsResponseSchema,
+  },
+  /** Returns as soon as jobs have changed since `readJobs` returned them, and after `waitMs`. */
+  jobChanges: {
+    ...groupCommand,
+    path: '/v1/queues/:group/job-changes',
+    body: jobs.jobChangesRequestSchema,
+    response: jobs.jobChangesResponseSchema,
+    waits: 'forNews',
   },
   /** The responses to these requests have reached no worker. Their jobs return at once, and use no attempt. */
   abandon: { ...groupCommand, path: '/v1/queues/:group/abandon', body: queues.abandonRequestSchema },

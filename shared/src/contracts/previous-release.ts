@@ -16,5 +16,9 @@ export const previousRelease = {
   /** Sent with every call. While any BFF calls one of its nodes without this header, the node leaves the watermarks out of all cursors. */
   requiredHeaders: { [watermarksHeader]: '' },
   /** Its owners respond to these with `NOT_FOUND`, which counts as success. Without `abandon`, lost jobs return when their leases end. */
-  unknownOperations: new Set<OperationName>(['abandon']),
+  unknownOperations: new Set<OperationName>(['abandon', 'reportProgress']),
+  /** The same, but these fail until the group has another owner. */
+  missingOperations: new Set<OperationName>(['readJobs', 'jobChanges']),
+  /** Its owners refuse settlements with these members, which are then sent without them. */
+  newSettlementMembers: new Set(['result']),
 } as const;

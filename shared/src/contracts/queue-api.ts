@@ -1,8 +1,10 @@
 /** The part of the node API for work queues. */
+
 import { z } from 'zod';
 import { isInternalTopic } from '../log/internal-topics.ts';
 import { boundedList } from './bounded-list.ts';
 import { expected } from './expected.ts';
+import { jsonTextSchema } from './json-text.ts';
 import { limits } from './limits.ts';
 import { messageSchema } from './message.ts';
 import { messageFilterSchema } from './message-filter.ts';
@@ -53,6 +55,8 @@ export const jobSchema = z.object({
   leaseMs: z.number(),
   /** With which the message was published, if its author chose one. Another message with it can be delivered too, if two nodes accepted it. */
   idempotencyKey: z.string().optional(),
+  /** Whether the job or its group asks for a result. Others are ignored, and nodes of release 0.2.0 refuse them. */
+  keepsResult: z.literal(true).optional(),
 });
 export type Job = z.infer<typeof jobSchema>;
 export const leaseResponseSchema = z.object({ jobs: z.array(jobSchema) });
@@ -62,7 +66,11 @@ const reason = z.string().max(limits.failureReason).default('');
 
 /** What a worker says about a job. */
 const outcomeSchema = z.discriminatedUnion('outcome', [
-  z.strictObject({ outcome: z.literal('done'), receipt: receiptSchema }),
+  z.strictObject({
+    outcome: z.literal('done'),
+    receipt: receiptSchema,
+    result: jsonTextSchema(limits.resultBytes).optional(),
+  }),
   z.strictObject({
     outcome: z.literal('retry'),
     receipt: receiptSchema,

@@ -31,6 +31,9 @@ export const jobKeyHeader = 'grapevine-job-key';
 /** Who published the original of a dead letter that somebody published once more. Nodes remove it from all other messages. */
 export const jobAuthorHeader = 'grapevine-job-author';
 
+/** With the value `true`, groups keep the result of the job. It lacks the prefix of the others, so that end users may set it. */
+export const keepResultHeader = 'keep-result';
+
 const priorities = new Map(Object.entries({ high: 0, normal: 1, low: 2 } as const));
 
 /** Up to 31 years. */
@@ -74,6 +77,16 @@ export function jobKeyOf({
 /** Who wrote the text of a message. */
 export function jobAuthorOf({ author, headers }: { readonly author: string; readonly headers: Headers }): string {
   return headers[jobAuthorHeader] ?? author;
+}
+
+/** The only group that delivers a message; undefined for all. A dead letter keeps the headers of its original, and belongs to the groups that read its own topic. */
+export function onlyGroupOf(headers: Headers): string | undefined {
+  return headers[deadLetterHeaders.group] === undefined ? headers[groupHeader] : undefined;
+}
+
+/** Whether a message asks for its result. A dead letter only passes the header on to its redriven copy. */
+export function asksForResult(headers: Headers): boolean {
+  return headers[keepResultHeader] === 'true' && headers[deadLetterHeaders.group] === undefined;
 }
 
 /** The idempotency key with which a dead letter is published once more. */

@@ -32,6 +32,7 @@ const uses = {
   erases: { GraphQL: 'eraseMessage', REST: 'eraseMessage' },
   signals: { GraphQL: 'signal join', REST: 'signal join leave', gRPC: 'Presence/SendSignal Presence/Join' },
   readsSchemas: { GraphQL: 'checkMessage messageSchema messageSchemas', REST: 'checkMessage getSchema listSchemas' },
+  readsJobs: { GraphQL: 'job jobUpdates', REST: 'getJob', gRPC: 'Queues/GetJob Queues/WatchJobs' },
   needsRead: {
     GraphQL: `inclusionProof message messageCount messages node topic topics
       messageAdded messageErased presenceChanged signals`,
@@ -44,7 +45,7 @@ const uses = {
     REST: `getConsistency setSchema removeSchema listGroups inspectGroup defineGroup removeGroup replayGroup listDeadLetters
       redriveDeadLetters revoke listRevocations`,
     gRPC: `Cluster/Consistency Cluster/Compare Queues/Define Queues/Remove Queues/Lease Queues/Settle Queues/Extend Queues/Work
-      Queues/Inspect Queues/Replay Queues/ListGroups Revocations/Revoke Revocations/ListRevocations`,
+      Queues/ReportProgress Queues/Inspect Queues/Replay Queues/ListGroups Revocations/Revoke Revocations/ListRevocations`,
   },
 };
 
@@ -126,6 +127,19 @@ test('it reads the schemas of its own topics only', async () => {
     body.items.map(({ pattern }) => pattern),
     ['forms/own'],
   );
+});
+
+test('it reads its own jobs, and learns nothing about those of others', async () => {
+  const group = newRoom();
+  const [own, other] = await Promise.all(['auth0|1', 'auth0|12'].map((one) => tokenOf(one, 'messages:post:rooms/*')));
+  const { id } = await clientWith(own).publish(group, 'mine');
+  for (const name of namesOf(uses.readsJobs))
+    assert.equal(await call(name, own, { group, id, ids: name.startsWith('gRPC') ? [id] : id }), 'ok', name);
+  const reader = await tokenOf('auth0|1', 'messages:read:rooms/* messages:post:other');
+  const refusals = ['GraphQL job', 'REST getJob', 'gRPC Queues/GetJob'].flatMap((name) =>
+    [other, reader].map((token) => call(name, token, { group, id })),
+  );
+  assert.deepEqual(await Promise.all(refusals), Array(6).fill('NOT_FOUND'));
 });
 
 test('it signals and is present in its own topics only', async () => {

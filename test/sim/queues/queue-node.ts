@@ -1,5 +1,10 @@
 import type { QueueEffect, QueueEvent } from '@grapevine/cluster-node/queues/core/events.ts';
-import { QueueDisk, type SimEntry, type SimMessage } from '@grapevine/cluster-node/queues/core/queue-disk.fixture.ts';
+import {
+  entryOf,
+  QueueDisk,
+  type SimEntry,
+  type SimMessage,
+} from '@grapevine/cluster-node/queues/core/queue-disk.fixture.ts';
 import { Queues } from '@grapevine/cluster-node/queues/core/queues.ts';
 import type { QueueRecord } from '@grapevine/cluster-node/queues/core/records.ts';
 import type { Now } from '@grapevine/cluster-node/replication/core/ports.ts';
@@ -116,6 +121,7 @@ export class QueueNode {
           before: (wallMs) => this.disk.before(wallMs),
           nextRunMs: this.disk.nextRunMs,
         },
+        results: this.disk,
         random: this.#random,
         isGone: () => false,
       },
@@ -210,14 +216,17 @@ export class QueueNode {
 
   #carryOut(effect: QueueEffect): void {
     if (effect.type === 'write') {
-      this.#world.wrote(this, effect.records);
+      this.#world.wrote(
+        this,
+        effect.records.filter((record) => record.kind !== 'result'),
+      );
       const copies = effect.deadLetters.map(({ group, origin, seq }): SimEntry => {
         const [source] = this.disk.from(origin, seq, 1);
         const id = source?.kind === 'message' ? source.id : -1;
         const topic = `${group}.dead`;
         return { kind: 'message', id, topic, hlc: this.#nextHlc(), key: undefined, priority: 1, deliverAtMs: 0 };
       });
-      const records = effect.records.map((record): SimEntry => ({ kind: 'record', record }));
+      const records = effect.records.map(entryOf);
       this.#write([...copies, ...records], effect.writeId);
     } else if (effect.type === 'ask') {
       for (const voter of effect.voters) {

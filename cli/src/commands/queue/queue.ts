@@ -2,12 +2,15 @@ import type { Command } from 'commander';
 import type { Context } from '../../context.ts';
 import { addDead, addRedrive } from './dead-letters.ts';
 import { addList, addShow } from './inspect.ts';
+import { addAdd, addJob } from './jobs.ts';
 import { addDefine, addPauseAndResume, addRemove, addReplay } from './settings.ts';
 
 export function addQueue(program: Command, context: Context): void {
   const queue = program
     .command('queue')
-    .description('Inspect, define, pause and remove work queues, and repeat messages that failed.')
+    .description(
+      'Inspect, define, pause and remove work queues, add jobs and wait for them, and repeat messages that failed.',
+    )
     .addHelpText(
       'after',
       `
@@ -19,6 +22,8 @@ Examples:
     );
   addList(queue, context);
   addShow(queue, context);
+  addAdd(queue, context);
+  addJob(queue, context);
   addDefine(queue, context);
   addPauseAndResume(queue, context);
   addReplay(queue, context);

@@ -1,6 +1,8 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Identity } from '@grapevine/shared/identity/identity.ts';
+import { mayPost } from '@grapevine/shared/identity/publish-rules.ts';
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
+import type { JobFilter } from '../../queues/driver/queue-service.ts';
 
 /** Throws `FORBIDDEN` unless the caller has the scope for the group, and may read all of its topics. */
 export function requireGroupAccess(identity: Identity, group: string, topics: readonly string[]): void {
@@ -16,6 +18,15 @@ export function requireGroupAccess(identity: Identity, group: string, topics: re
 
 export function hasGroupAccess(identity: Identity, group: string, topics: readonly string[]): boolean {
   return mayWorkOn(identity, group) && mayReadAll(identity, topics);
+}
+
+/** A job is visible to those who may work on its group, and to its author while that may publish to its topic. An erased job has no author any more. */
+export function jobAccess(identity: Identity, group: string): JobFilter {
+  const mayAdd = (topic: string): boolean =>
+    mayPost(identity, topic) || topicAccess(identity, 'messages:write').allows(topic);
+  return (topics, job) =>
+    hasGroupAccess(identity, group, topics) ||
+    (job === undefined ? topics.some(mayAdd) : job.author === identity.subject && mayAdd(job.topic));
 }
 
 function mayWorkOn(identity: Identity, group: string): boolean {

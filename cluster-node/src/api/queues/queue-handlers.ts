@@ -7,7 +7,7 @@ import type { QueueService } from '../../queues/driver/queue-service.ts';
 import type { Exchange, Handlers } from '../dispatcher.ts';
 import type { RequestBatchOptions } from '../request-batch.ts';
 import { leaseFor, type Sender, workFor } from './leasing.ts';
-import { hasGroupAccess, requireGroupAccess } from './queue-access.ts';
+import { hasGroupAccess, jobAccess, requireGroupAccess } from './queue-access.ts';
 import { workForEach } from './work-batch.ts';
 
 export function queueHandlers(
@@ -33,6 +33,13 @@ export function queueHandlers(
     ),
     settle: inGroup(({ group, settlements }) => queues.settle(group, { settlements })),
     extend: inGroup(({ group, receipts }) => queues.extend(group, receipts)),
+    reportProgress: inGroup(({ group, reports }) => queues.reportProgress(group, { reports })),
+    readJobs: async ({ group, ids }, { identity }) => ({
+      jobs: await queues.readJobs(group, ids, jobAccess(identity, group)),
+    }),
+    jobChanges: inGroup(({ group, after, waitMs }, { request }) =>
+      queues.jobChanges(group, after, { waitMs, signal: closeSignal(request.socket) }),
+    ),
     abandon: inGroup(({ group, calls }) => queues.abandon(group, calls)),
     removeGroup: inGroup(({ group }) => queues.remove(group)),
     replayGroup: inGroup(({ group, fromMs }) => queues.replay(group, { fromMs })),

@@ -1,3 +1,5 @@
+import type { JobResult } from './job-result.ts';
+import type { JobQuery, JobState } from './job-states.ts';
 import type { GroupRules, Place, PlacedRecord, QueueRecord, Token } from './records.ts';
 import type { VoteRequest, VoteResponse } from './voter.ts';
 
@@ -16,7 +18,8 @@ export type Receipt = Pick<Delivery, 'origin' | 'seq' | 'token' | 'attempt' | 'r
 
 /** What a worker reports about a delivery. */
 export type Outcome =
-  | { readonly kind: 'done' }
+  /** `result` is JSON. */
+  | { readonly kind: 'done'; readonly result?: string | undefined }
   /** `delayMs` replaces the usual delay. */
   | { readonly kind: 'retry'; readonly reason: string; readonly delayMs?: number }
   /** Further attempts would be useless: the message moves to the dead-letter topic. */
@@ -98,6 +101,15 @@ export type QueueEvent =
       readonly settlements: readonly Settlement[];
     }
   | { readonly type: 'extend'; readonly ticket: number; readonly group: string; readonly receipts: readonly Receipt[] }
+  /** Workers report how far their jobs are, as JSON. Its result is `noted`. */
+  | {
+      readonly type: 'progress';
+      readonly ticket: number;
+      readonly group: string;
+      readonly reports: readonly { readonly receipt: Receipt; readonly progress: string }[];
+    }
+  /** Its result is `jobs`. */
+  | { readonly type: 'read-jobs'; readonly ticket: number; readonly group: string; readonly jobs: readonly JobQuery[] }
   /** Changes the rules that are given. A new group skips the messages that were published before `skipBeforeMs`. */
   | {
       readonly type: 'define';
@@ -143,7 +155,7 @@ export type QueueEffect =
   | {
       readonly type: 'write';
       readonly writeId: number;
-      readonly records: readonly QueueRecord[];
+      readonly records: readonly (QueueRecord | JobResult)[];
       readonly deadLetters: readonly DeadLetter[];
     }
   | { readonly type: 'ask'; readonly voters: readonly string[]; readonly request: VoteRequest }
@@ -154,6 +166,8 @@ export type QueueEffect =
   | { readonly type: 'settled'; readonly ticket: number; readonly results: readonly SettlementResult[] }
   /** The result of an `extend` event: for each receipt the remaining time, or 0 if the worker no longer has the message. */
   | { readonly type: 'extended'; readonly ticket: number; readonly leaseMs: readonly number[] }
+  | { readonly type: 'noted'; readonly ticket: number }
+  | { readonly type: 'jobs'; readonly ticket: number; readonly states: readonly JobState[] }
   | { readonly type: 'defined'; readonly ticket: number }
   | { readonly type: 'removed'; readonly ticket: number }
   | { readonly type: 'replayed'; readonly ticket: number }

@@ -8,9 +8,11 @@ import { decide, type FailedMessage } from './decision.ts';
 import type { DeliveryRates } from './delivery-rates.ts';
 import type { DeadLetter, Delivery, QueueEffect, Receipt, Refusal, Settlement, SettlementResult } from './events.ts';
 import type { GroupState } from './group-state.ts';
+import type { JobResult, ResultReader } from './job-result.ts';
 import { holdOf, leaseRecords } from './lease-records.ts';
 import { Leases } from './leases.ts';
 import type { Lease, Message, MessageReader } from './message.ts';
+import { newResults } from './new-results.ts';
 import type { PlaceMap } from './place-map.ts';
 import { isLastDelivery, leaseEndOf } from './receipt-checks.ts';
 import { RecentSettlements } from './recent-settlements.ts';
@@ -41,6 +43,7 @@ export interface LeaseOptions {
 export interface GroupQueuePorts {
   readonly state: GroupState;
   readonly reader: MessageReader;
+  readonly results: ResultReader;
   readonly random: Random;
   /** Whether a message was erased, or is repeated but has no runs from `runMs` on. Reads from the disk. */
   readonly isGone: (place: Place, runMs: number) => boolean;
@@ -52,7 +55,11 @@ export interface GroupQueuePorts {
   /** Returns a token that is later than all before. */
   readonly nextToken: () => Token;
   readonly emit: (effect: QueueEffect) => void;
-  readonly write: (records: readonly GroupRecord[], deadLetters: readonly DeadLetter[], confirmed: Confirmed) => void;
+  readonly write: (
+    records: readonly (GroupRecord | JobResult)[],
+    deadLetters: readonly DeadLetter[],
+    confirmed: Confirmed,
+  ) => void;
 }
 
 /** What the previous owner left. */
@@ -242,6 +249,7 @@ export class GroupQueue {
       if (message === undefined) return false;
       accepted.push(settlement);
       this.#leases.end(message);
+      if (outcome.kind === 'done' && message.lease !== undefined) message.lease.result = outcome.result;
       if (outcome.kind === 'release' || outcome.kind === 'unreadable') {
         if (outcome.kind === 'unreadable') message.retryMs = now.monotonicMs + rereadMs;
         this.#release(message, now);
@@ -294,6 +302,11 @@ export class GroupQueue {
     };
     if (holds.length === 0) respond('held', now);
     else this.#ports.write([{ kind: 'hold', group: this.group, replay: this.state.replay, holds }], [], respond);
+  }
+
+  progress(receipt: Receipt, progress: string, now: Now): void {
+    const lease = this.#held(receipt, now)?.lease;
+    if (lease !== undefined) lease.progress = progress;
   }
 
   /** Moves those of the messages that no worker has to the dead-letter topic. */
@@ -349,7 +362,8 @@ export class GroupQueue {
     if (message === undefined) return this.#backlog.find(place) && { kind: 'backlog' };
     if (message.state === 'deciding') return { kind: 'recording' };
     if (message.state === 'leased') {
-      return { kind: 'in-flight', untilMs: now.wallMs + (message.lease?.untilMs ?? 0) - now.monotonicMs };
+      const { untilMs = 0, progress } = message.lease ?? {};
+      return { kind: 'in-flight', untilMs: now.wallMs + untilMs - now.monotonicMs, ...(progress && { progress }) };
     }
     if (this.state.rules.isPaused) return { kind: 'paused' };
     const reason = this.#schedule.explain(message, now);
@@ -649,7 +663,9 @@ export class GroupQueue {
       return isGone(position, nextMs) ? Number.POSITIVE_INFINITY : nextMs;
     };
     const { replay } = state;
-    const { settled, retried, records, deadLetters } = decide(state, gone, done, failed, now, nextRunMs);
+    const decision = decide(state, gone, done, failed, now, nextRunMs);
+    const { settled, retried, deadLetters } = decision;
+    const records = [...newResults(this.#ports, done, decision), ...decision.records];
     this.#ports.write(records, deadLetters, (confirmation, then) => {
       if (confirmation === 'held') {
         for (const message of settled) this.#settled(message, then);

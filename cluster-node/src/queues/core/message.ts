@@ -18,6 +18,8 @@ export interface Position extends Place {
   readonly onlyGroup?: string | undefined;
   /** The filter of the group skips the message. */
   readonly isSkipped?: boolean;
+  /** Whether the message asks for its result. */
+  readonly keepsResult?: boolean;
   /** The message is delivered again at these times, each time until it is settled. `deliverAtMs` is the first one. */
   readonly repetition?: Repetition | undefined;
   /**
@@ -68,6 +70,10 @@ export interface Lease {
   readonly call?: string | undefined;
   /** Whether this owner has written it down, or is doing so. */
   isRecorded?: boolean;
+  /** What the worker has reported last, as JSON. */
+  progress?: string;
+  /** What the worker has returned, as JSON. */
+  result?: string | undefined;
 }
 
 /**

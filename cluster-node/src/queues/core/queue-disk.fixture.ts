@@ -2,6 +2,7 @@ import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
 import type { MessageFilter } from '@grapevine/shared/contracts/message-filter.ts';
 import { nextRunMs, type Repetition } from '@grapevine/shared/contracts/repetition.ts';
 import { isSkippedBy } from './job-filter.ts';
+import type { JobResult, ResultReader } from './job-result.ts';
 import type { MessageReader, Position, Priority } from './message.ts';
 import type { Place, PlacedRecord, QueueRecord } from './records.ts';
 
@@ -17,15 +18,21 @@ export interface SimMessage {
   readonly deliverAtMs: number;
   readonly repetition?: Repetition;
   readonly onlyGroup?: string;
+  readonly keepsResult?: boolean;
 }
 
 export type SimEntry =
   | SimMessage
   | { readonly kind: 'record'; readonly record: QueueRecord }
+  | JobResult
   | { readonly kind: 'erased' };
 
+export function entryOf(record: QueueRecord | JobResult): SimEntry {
+  return record.kind === 'result' ? record : { kind: 'record', record };
+}
+
 /** The logs on a node's disk, without segments and signatures: the queues rely only on their order and sizes. */
-export class QueueDisk implements MessageReader {
+export class QueueDisk implements MessageReader, ResultReader {
   /** The ids of the messages that cannot be read. */
   readonly damaged = new Set<number>();
   readonly #logs: Map<string, SimEntry[]>;
@@ -103,6 +110,19 @@ export class QueueDisk implements MessageReader {
 
   nextRunMs = nextRunMs;
 
+  isErased({ origin, seq }: Place): boolean {
+    return this.#logs.get(origin)?.[seq]?.kind === 'erased';
+  }
+
+  resultsOf(group: string, { origin, seq }: Place): JobResult[] {
+    const isWanted = (entry: SimEntry): entry is JobResult =>
+      entry.kind === 'result' && entry.seq === seq && entry.origin === origin && entry.group === group;
+    return [...this.#logs.values()].flatMap((log) => log.filter(isWanted));
+  }
+
+  /** All owners here write results. */
+  deadLetterOf(): undefined {}
+
   before(wallMs: number): Vector {
     const isEarlier = (entry: SimEntry): boolean => entry.kind === 'message' && entry.hlc < BigInt(wallMs) << 16n;
     return new Map(Array.from(this.#logs, ([origin, log]) => [origin, log.findLastIndex(isEarlier) + 1]));
@@ -116,10 +136,10 @@ export class QueueDisk implements MessageReader {
     if (!isOurs(entry)) return undefined;
     let from = seq;
     while (from > 0 && !isOurs(log[from - 1])) from--;
-    const { hlc, key, author = '', priority, deliverAtMs, repetition, onlyGroup } = entry;
+    const { hlc, key, author = '', priority, deliverAtMs, repetition, onlyGroup, keepsResult = false } = entry;
     if (this.damaged.has(entry.id))
       return { origin, seq, hlc, key: undefined, priority: 1, deliverAtMs: 0, from, isDamaged: true };
     const isSkipped = isSkippedBy(filter, { key, author, headers: {} });
-    return { origin, seq, hlc, key, priority, deliverAtMs, repetition, onlyGroup, isSkipped, from };
+    return { origin, seq, hlc, key, priority, deliverAtMs, repetition, onlyGroup, isSkipped, keepsResult, from };
   }
 }

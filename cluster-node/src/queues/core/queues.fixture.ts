@@ -1,7 +1,7 @@
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import type { Now } from '../../replication/core/ports.ts';
 import type { DeadLetter, Delivery, Outcome, QueueEffect, QueueEvent, SettlementResult } from './events.ts';
-import { QueueDisk, type SimEntry, type SimMessage } from './queue-disk.fixture.ts';
+import { entryOf, QueueDisk, type SimEntry, type SimMessage } from './queue-disk.fixture.ts';
 import { Queues } from './queues.ts';
 import type { GroupRules } from './records.ts';
 
@@ -131,10 +131,7 @@ export class SingleNode {
           this.step({ type: 'write-failed', writeId: effect.writeId });
         } else {
           this.deadLetters.push(...effect.deadLetters);
-          this.append(
-            effect.records.map((record) => ({ kind: 'record', record })),
-            effect.writeId,
-          );
+          this.append(effect.records.map(entryOf), effect.writeId);
         }
       } else if ('ticket' in effect) this.#responses.set(effect.ticket, effect);
     }
@@ -160,7 +157,7 @@ export class SingleNode {
     const times = { voteMs: 2_000, leaseMs: 30_000, maxLeaseMs: 43_200_000, retryMs: 1_000 };
     return new Queues(
       { ...options, ...times, checkpointEvery: this.#checkpointEvery },
-      { reader: this.disk, random: new SeededRandom(1), isGone: () => false },
+      { reader: this.disk, results: this.disk, random: new SeededRandom(1), isGone: () => false },
     );
   }
 

@@ -20,6 +20,8 @@ import {
 import { GroupQueue, type Inheritance, type LeaseOptions } from './group-queue.ts';
 import type { GroupState } from './group-state.ts';
 import { Groups } from './groups.ts';
+import type { JobResult, ResultReader } from './job-result.ts';
+import { type JobStatePorts, JobStates } from './job-states.ts';
 import { leaseMsOf } from './leases.ts';
 import type { MessageReader } from './message.ts';
 import { Ownership, type OwnershipOptions } from './ownership.ts';
@@ -41,6 +43,7 @@ export interface QueuesOptions extends OwnershipOptions, LeaseOptions {
 
 export interface QueuesPorts {
   readonly reader: MessageReader;
+  readonly results: ResultReader;
   readonly random: Random;
   /** Whether a message was erased, or is not repeated any more for this group. Reads from the disk. */
   readonly isGone: (group: string, place: Place, runMs: number) => boolean;
@@ -60,6 +63,7 @@ interface Tenure {
   readonly inherited: Inheritance;
   readonly checkpoints: Checkpoints;
   readonly changes: ChangeWriter;
+  readonly jobs: JobStates;
   /** Monotonic time at which the leases that earlier owners did not write down have ended, and a record can say so. */
   accountAtMs: number;
   readonly damageFoundMs: PlaceMap<number>;
@@ -278,6 +282,15 @@ export class Queues {
         if (event.receipts.length > 0 && this.#isReplaying(event.group)) this.#refuse(event.ticket, 'no-owner');
         else this.#withReceipts(event, now, (queue) => queue.extend(event.ticket, event.receipts, now));
         break;
+      case 'progress':
+        this.#withQueue(event, (queue) => {
+          for (const { receipt, progress } of event.reports) queue.progress(receipt, progress, now);
+          this.#emit({ type: 'noted', ticket: event.ticket });
+        });
+        break;
+      case 'read-jobs':
+        this.#readJobs(event, now);
+        break;
       case 'define':
       case 'remove':
       case 'replay':
@@ -372,6 +385,30 @@ export class Queues {
     this.#touched.add(queue);
   }
 
+  #readJobs({ ticket, group, jobs }: Extract<QueueEvent, { type: 'read-jobs' }>, now: Now): void {
+    // End users can read, and must not take the room that the groups of workers need.
+    if (this.#queueCount >= maxQueues / 2 && this.#queueOf(group) === undefined) {
+      this.#refuse(ticket, 'too-many');
+      return;
+    }
+    this.#withQueue({ ticket, group }, (queue, tenure) => {
+      const { state } = queue;
+      queue.load(now);
+      const ports: JobStatePorts = {
+        state,
+        results: this.#ports.results,
+        epoch: tenure.claim.epoch,
+        nextToken: () => this.#nextToken(tenure),
+        explain: (job, then) => queue.explain(job, then),
+        write: (records) => this.#writeGroup(tenure, state, records, [], () => {}),
+      };
+      tenure.jobs.read(ports, jobs, now, (states) => {
+        if (states === undefined) this.#refuse(ticket, 'not-confirmed');
+        else this.#emit({ type: 'jobs', ticket, states });
+      });
+    });
+  }
+
   #isReplaying(group: string): boolean {
     return this.#changes.changes(group) === 'progress';
   }
@@ -450,10 +487,13 @@ export class Queues {
   }
 
   /** Refuses requests about a group that was removed. Those during a change of its topics or order have to be repeated. */
-  #withQueue(request: { readonly ticket: number; readonly group: string }, use: (queue: GroupQueue) => void): void {
-    this.#useQueue(request, (queue, { changes }) => {
-      if (changes.isBlocked(request.group)) this.#refuse(request.ticket, 'no-owner');
-      else if (!queue.state.isRemoved) use(queue);
+  #withQueue(
+    request: { readonly ticket: number; readonly group: string },
+    use: (queue: GroupQueue, tenure: Tenure) => void,
+  ): void {
+    this.#useQueue(request, (queue, tenure) => {
+      if (tenure.changes.isBlocked(request.group)) this.#refuse(request.ticket, 'no-owner');
+      else if (!queue.state.isRemoved) use(queue, tenure);
       // `no-group` ends workers, and the next owner may not know a removal that is not confirmed.
       else this.#refuse(request.ticket, this.#changes.has(request.group) ? 'no-owner' : 'no-group');
     });
@@ -513,6 +553,7 @@ export class Queues {
       inherited: { startedMs: monotonicMs, untilMs: monotonicMs + leaseMs * clockTolerance, unknown: messages },
       checkpoints: new Checkpoints(this.#options.checkpointEvery, this.#applied),
       changes: this.#changeWriter(claim, () => tenure),
+      jobs: new JobStates(),
       accountAtMs: monotonicMs + this.#options.leaseMs * clockTolerance,
       damageFoundMs: new PlaceMap(),
       rates: new DeliveryRates(this.#groups.all(), monotonicMs),
@@ -627,14 +668,15 @@ export class Queues {
 
   /** Writes records about a group, and a checkpoint if one is due. Without records, the group is idle. */
   #writeGroup(
-    { claim: { slot }, checkpoints }: Tenure,
+    { claim: { slot }, checkpoints, jobs }: Tenure,
     state: GroupState,
-    records: readonly GroupRecord[],
+    records: readonly (GroupRecord | JobResult)[],
     deadLetters: readonly DeadLetter[],
-    confirmed: Confirmed,
+    onConfirmed: Confirmed,
   ): void {
     const checkpoint = checkpoints.next(state, records.length === 0);
     if (records.length === 0 && checkpoint === undefined) return;
+    const confirmed = jobs.writing(records, onConfirmed);
     const writeId = this.#write([...records, ...(checkpoint?.summary ?? [])], deadLetters);
     this.#confirmations.add(writeId, slot, (confirmation, now) => {
       if (confirmation === 'held' && checkpoint !== undefined) {
@@ -645,7 +687,7 @@ export class Queues {
     });
   }
 
-  #write(records: readonly QueueRecord[], deadLetters: readonly DeadLetter[] = []): number {
+  #write(records: readonly (QueueRecord | JobResult)[], deadLetters: readonly DeadLetter[] = []): number {
     const writeId = ++this.#writeId;
     this.#emit({ type: 'write', writeId, records, deadLetters });
     return writeId;

@@ -1,5 +1,6 @@
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { QueueEffect } from './events.ts';
+import { entryOf } from './queue-disk.fixture.ts';
 import { SingleNode } from './queues.fixture.ts';
 
 export type Write = Extract<QueueEffect, { type: 'write' }>;
@@ -77,7 +78,7 @@ export class SlowNode {
       return;
     }
     this.#listener.flushed(write);
-    const size = this.node.append(records.map((record) => ({ kind: 'record', record })));
+    const size = this.node.append(records.map(entryOf));
     this.#unconfirmed.push({ writeId, size, dueMs: this.#dueMs() });
   }
 

@@ -4,7 +4,7 @@ import type { Place } from './records.ts';
 export type WaitingReason =
   /** It is delivered to the next worker. */
   | { readonly kind: 'no-worker' }
-  | { readonly kind: 'in-flight'; readonly untilMs: number }
+  | { readonly kind: 'in-flight'; readonly untilMs: number; readonly progress?: string }
   /** What became of it is being written to the log. */
   | { readonly kind: 'recording' }
   | { readonly kind: 'retry'; readonly atMs: number }

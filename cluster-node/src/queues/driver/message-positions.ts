@@ -1,10 +1,10 @@
 import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
 import type { MessageFilter } from '@grapevine/shared/contracts/message-filter.ts';
 import {
-  deadLetterHeaders,
+  asksForResult,
   deliveryOf,
-  groupHeader,
   jobKeyOf,
+  onlyGroupOf,
   repetitionOf,
 } from '@grapevine/shared/contracts/queue-headers.ts';
 import { nextRunMs, type Repetition } from '@grapevine/shared/contracts/repetition.ts';
@@ -181,10 +181,10 @@ export class MessagePositions implements MessageReader {
       deliverAtMs,
       repetition:
         repetition && entry.key !== undefined ? { ...repetition, series: `${entry.topic}\0${entry.key}` } : repetition,
-      // A dead letter keeps the headers of its original, and belongs to the groups that read its own topic.
-      onlyGroup: headers[deadLetterHeaders.group] === undefined ? headers[groupHeader] : undefined,
+      onlyGroup: onlyGroupOf(headers),
       isSkipped,
       from,
+      ...(asksForResult(headers) && { keepsResult: true }),
     };
   }
 

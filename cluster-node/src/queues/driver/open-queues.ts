@@ -16,6 +16,7 @@ import { QueueDriver, type QueueNode } from './queue-driver.ts';
 import type { QueueService } from './queue-service.ts';
 import { RecentMessages } from './recent-messages.ts';
 import { RecordEraser } from './record-eraser.ts';
+import { StoredResults } from './stored-results.ts';
 import { suspensionClock } from './suspension-clock.ts';
 import { WorkerRequests } from './worker-requests.ts';
 
@@ -70,6 +71,12 @@ export function openQueues({ settings, node, store, ...parts }: OpenQueuesParts)
     store: store.log.flushed,
     views,
     reader: new MessagePositions(store.log.flushed, store.readEntry, recent, queueNode.suspect),
+    results: new StoredResults({
+      store: store.log.flushed,
+      readEntry: store.readEntry,
+      views,
+      onDamage: queueNode.suspect,
+    }),
     recent,
     askVoter: async (voter, request, timeoutMs) => {
       const address = { name: voter.name, http: httpUrl(voter) };

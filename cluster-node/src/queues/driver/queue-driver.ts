@@ -23,9 +23,11 @@ import type { PlacedRecord } from '../core/records.ts';
 import type { VoteResponse } from '../core/voter.ts';
 import { DeadLetterDrafts } from './dead-letter-drafts.ts';
 import { isGone } from './gone-messages.ts';
+import { JobChanges } from './job-changes.ts';
 import { QueueCounts } from './queue-counts.ts';
 import type { RecentMessages } from './recent-messages.ts';
 import { readQueueRecords } from './stored-records.ts';
+import type { StoredResults } from './stored-results.ts';
 import { type AskVoter, type Survey, type Vote, type VoteQuestion, Voters } from './voters.ts';
 
 export interface QueueDriverOptions {
@@ -64,6 +66,7 @@ export interface QueueDriverParts {
   readonly store: KeyValueReader;
   readonly views: Pick<Views, 'entry' | 'locate' | 'hasEnded'>;
   readonly reader: MessageReader;
+  readonly results: StoredResults;
   /** From which `reader` takes new messages. */
   readonly recent: Pick<RecentMessages, 'add'>;
   readonly askVoter: AskVoter;
@@ -103,6 +106,7 @@ export type QueueResponse = Extract<QueueEffect, { readonly ticket: number }>;
 export class QueueDriver implements Stoppable {
   readonly name = 'work queues';
   readonly counts = new QueueCounts();
+  readonly jobChanges = new JobChanges();
   readonly #parts: QueueDriverParts;
   readonly #voters: Voters;
   readonly #deadLetters: DeadLetterDrafts;
@@ -248,6 +252,7 @@ export class QueueDriver implements Stoppable {
       .filter(({ origin, size }) => size > (this.#applied.get(origin) ?? 0));
     for (const { origin, size } of sizes) this.#applied.set(origin, size);
     this.#step({ type: 'flushed', sizes, records, topics: [...topics], written: [] });
+    for (const { record } of records) this.jobChanges.noteRecord(record);
     if (topics.has(erasuresTopic)) this.#noteErasures(segments);
   }
 
@@ -332,13 +337,13 @@ export class QueueDriver implements Stoppable {
   }
 
   #newQueues(): Queues {
-    const { options, node, reader, random } = this.#parts;
+    const { options, node, reader, results, random } = this.#parts;
     // If others had entries of this node's own log that its disk lacked, it was restored from a backup.
     const wasRestored = (node.flushed().get(options.origin) ?? 0) > this.#ownSizeAtStart;
     const times = { voteMs, leaseMs: options.leaseMs, maxLeaseMs, retryMs, checkpointEvery };
     return new Queues(
       { ...options, ...times, hasLostData: options.hasLostVotes || wasRestored },
-      { reader, random, isGone: (group, place, runMs) => isGone(this.#parts, group, place, runMs) },
+      { reader, results, random, isGone: (group, place, runMs) => isGone(this.#parts, group, place, runMs) },
     );
   }
 
@@ -397,10 +402,14 @@ export class QueueDriver implements Stoppable {
 
   /** Has to call `append` before it returns, because the records must be in the order of the effects. */
   async #append({ records, deadLetters }: Extract<QueueEffect, { type: 'write' }>): Promise<number> {
-    const { node, options } = this.#parts;
+    const { node, options, results } = this.#parts;
     const drafts = deadLetters.length === 0 ? [] : this.#deadLetters.draftsOf(deadLetters);
     const author = `node:${options.name}`;
     for (const record of records) {
+      if (record.kind === 'result') {
+        drafts.push(results.draftOf(record, author));
+        continue;
+      }
       for (const body of encodeRecord(record)) {
         drafts.push({ topic: queuesTopic, author, contentType: 'application/octet-stream', headers: {}, body });
       }
@@ -417,6 +426,7 @@ export class QueueDriver implements Stoppable {
       return place === undefined ? [] : [{ ...place, topic }];
     });
     this.#step({ type: 'erased', messages });
+    this.jobChanges.noteErased(messages);
   }
 
   #noteHolders(): void {

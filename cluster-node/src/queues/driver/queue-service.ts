@@ -1,3 +1,4 @@
+import type { JobChangesResponse, JobStatus, ProgressRequest } from '@grapevine/shared/contracts/job-api.ts';
 import type {
   ExtendResponse,
   GroupList,
@@ -26,6 +27,12 @@ export interface LeaseWait {
 /** Whether a caller may see a group, which reads these topics. */
 export type GroupFilter = (group: string, topics: readonly string[]) => boolean;
 
+/** Whether a caller may see a job of a group that reads `topics`. Nothing is known about a job that was erased. */
+export type JobFilter = (
+  topics: readonly string[],
+  job: { readonly topic: string; readonly author: string } | undefined,
+) => boolean;
+
 /**
  * The work queues of a node for the HTTP layer. Only the owner of a group can serve it: the methods throw `NOT_OWNER` with its name,
  * `NO_QUORUM` if this node reaches too few voters, and `UNAVAILABLE` while the group has no owner.
@@ -41,6 +48,15 @@ export interface QueueService {
   lease(group: string, wait: LeaseWait): Promise<LeaseResponse>;
   settle(group: string, request: SettleRequest): Promise<SettleResponse>;
   extend(group: string, receipts: readonly string[]): Promise<ExtendResponse>;
+  reportProgress(group: string, request: ProgressRequest): Promise<void>;
+  /** Returns a status for each id. Only results that every later owner shows too are returned. */
+  readJobs(group: string, ids: readonly string[], isVisible: JobFilter): Promise<JobStatus[]>;
+  /** Returns the jobs that have changed since `readJobs` returned them, as soon as there are any. `after`: the cursor of the last response. */
+  jobChanges(
+    group: string,
+    after: string | undefined,
+    wait: Pick<LeaseWait, 'waitMs' | 'signal'>,
+  ): Promise<JobChangesResponse>;
   /** Takes back the jobs of requests whose responses have reached no worker, and ends those that still wait. */
   abandon(group: string, calls: readonly string[]): Promise<void>;
   /** Changes settings. Throws `GROUP_IN_USE` if the group exists with other topics or another order. */

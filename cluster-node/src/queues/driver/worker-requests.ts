@@ -1,4 +1,5 @@
 import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
+import type { JobChangesResponse, JobStatus, ProgressRequest } from '@grapevine/shared/contracts/job-api.ts';
 import type { Message } from '@grapevine/shared/contracts/message.ts';
 import type {
   ExtendResponse,
@@ -12,7 +13,7 @@ import type {
   SettleRequest,
   SettleResponse,
 } from '@grapevine/shared/contracts/queue-api.ts';
-import { deadLetterTopic, jobKeyOf, runHeader } from '@grapevine/shared/contracts/queue-headers.ts';
+import { asksForResult, deadLetterTopic, jobKeyOf, runHeader } from '@grapevine/shared/contracts/queue-headers.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { backoffMs } from '@grapevine/shared/resilience/backoff.ts';
 import type { ClosedLogs } from '../../replication/closed-logs/closed-logs.ts';
@@ -20,13 +21,15 @@ import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import { messageJson } from '../../storage/views/message-json.ts';
 import type { CompleteEntry } from '../../storage/views/stored-entry.ts';
 import type { Delivery, Outcome } from '../core/events.ts';
+import type { JobQuery, JobState } from '../core/job-states.ts';
 import { preferredOwner, slotOf } from '../core/slots.ts';
 import { addedSettingIn, givenRules } from './given-rules.ts';
 import { isGone } from './gone-messages.ts';
 import { GroupReports } from './group-reports.ts';
 import { type Found, JobMessages, type JobMessagesParts } from './job-messages.ts';
+import { findJob, type JobViews, statusOf } from './job-statuses.ts';
 import type { QueueDriver, QueueNode, QueueRequest, QueueResponse } from './queue-driver.ts';
-import type { GroupFilter, LeaseWait, QueueService } from './queue-service.ts';
+import type { GroupFilter, JobFilter, LeaseWait, QueueService } from './queue-service.ts';
 import { fencingToken, parseReceipt, receiptText } from './receipts.ts';
 import { SettlementBatches } from './settlement-batches.ts';
 import type { Vote, VoteQuestion } from './voters.ts';
@@ -34,6 +37,7 @@ import type { Vote, VoteQuestion } from './voters.ts';
 export interface WorkerRequestsParts extends JobMessagesParts {
   readonly driver: QueueDriver;
   readonly node: Pick<QueueNode, 'bodies' | 'members' | 'suspect'>;
+  readonly views: JobMessagesParts['views'] & JobViews;
   readonly closedLogs: Pick<ClosedLogs, 'summarise'>;
   /** Everything that is flushed. */
   readonly store: KeyValueReader;
@@ -95,6 +99,7 @@ export class WorkerRequests implements QueueService {
       const request = (): QueueRequest => ({ type: 'lease', group, count, timeoutMs: timeoutMs(), call });
       const response = await this.#request(request, waitMs, signals);
       const deliveries = response.type === 'leased' ? response.deliveries : [];
+      this.#parts.driver.jobChanges.noteJobs(group, deliveries);
       const topics = this.#parts.driver.queues.state(group)?.rules.topics ?? [];
       const stored = await this.#messages.read(topics, deliveries);
       const fitting = signal.aborted ? 0 : stored.length;
@@ -117,6 +122,43 @@ export class WorkerRequests implements QueueService {
   async extend(group: string, receipts: readonly string[]): Promise<ExtendResponse> {
     const response = await this.#confirmed({ type: 'extend', group, receipts: receipts.map(parseReceipt) });
     return { leaseMs: response.type === 'extended' ? [...response.leaseMs] : [] };
+  }
+
+  async reportProgress(group: string, request: ProgressRequest): Promise<void> {
+    const reports = request.reports.map(({ receipt, progress }) => ({ receipt: parseReceipt(receipt), progress }));
+    await this.#confirmed({ type: 'progress', group, reports });
+    this.#parts.driver.jobChanges.noteJobs(
+      group,
+      reports.map(({ receipt }) => receipt),
+    );
+  }
+
+  async readJobs(group: string, ids: readonly string[], isVisible: JobFilter): Promise<JobStatus[]> {
+    const { driver, views } = this.#parts;
+    const topics = await this.topicsOf(group);
+    const owner = this.#otherOwner(driver.queues.ownerOf(group));
+    if (owner !== undefined && driver.hasQuorum) throw notOwner(group, owner);
+    const filter = driver.queues.state(group)?.rules.filter;
+    const found = ids.map((id) => ({ id, job: findJob(views, group, { topics, filter }, id, isVisible) }));
+    const jobs = found.flatMap(({ id, job }) => {
+      if (typeof job === 'string') return [];
+      for (const place of [job, job.original ?? job]) driver.jobChanges.watch(group, place, id);
+      return [job];
+    });
+    // A caller without a job in the group must not give it an owner. If it was removed, the owner says so.
+    const states = jobs.length === 0 && topics.length > 0 ? [] : [...(await this.#statesOf(group, jobs))];
+    return found.map(({ id, job }) =>
+      statusOf(id, typeof job === 'string' ? { state: job } : (states.shift() ?? { state: 'unknown' })),
+    );
+  }
+
+  async jobChanges(
+    group: string,
+    after: string | undefined,
+    { waitMs, signal }: Pick<LeaseWait, 'waitMs' | 'signal'>,
+  ): Promise<JobChangesResponse> {
+    await this.#statesOf(group, []);
+    return this.#parts.driver.jobChanges.wait(group, after, waitMs, AbortSignal.any([signal, this.#stop.signal]));
   }
 
   async abandon(group: string, calls: readonly string[]): Promise<void> {
@@ -162,6 +204,14 @@ export class WorkerRequests implements QueueService {
 
   endWaits(): void {
     this.#stop.abort();
+  }
+
+  async #statesOf(group: string, jobs: readonly JobQuery[]): Promise<readonly JobState[]> {
+    const { driver } = this.#parts;
+    const response = await this.#confirmed({ type: 'read-jobs', group, jobs });
+    // Another node may own the group by now.
+    if (!driver.isWorthWaiting(group)) throw noQuorum(driver);
+    return response.type === 'jobs' ? response.states : [];
   }
 
   /** Any voter can become the owner of a group, and one of release 0.2.0 would not follow this setting. */
@@ -283,7 +333,9 @@ export class WorkerRequests implements QueueService {
     }
     const message = jobMessage(stored, runMs);
     const { idempotencyKey } = stored.entry;
-    const job = { message, receipt: receiptText(delivery), fencingToken: fencingToken(token), attempt, leaseMs };
+    const job: Job = { message, receipt: receiptText(delivery), fencingToken: fencingToken(token), attempt, leaseMs };
+    const isAsked = asksForResult(message.headers) || this.#parts.driver.queues.state(group)?.rules.keepsResults;
+    if (isAsked === true && runMs === undefined) job.keepsResult = true;
     return idempotencyKey === undefined ? job : { ...job, idempotencyKey };
   }
 }
@@ -297,7 +349,8 @@ function jobMessage(stored: CompleteEntry, runMs: number | undefined): Message {
 }
 
 function outcomeOf(settlement: SettleRequest['settlements'][number]): Outcome {
-  if (settlement.outcome === 'done' || settlement.outcome === 'release') return { kind: settlement.outcome };
+  if (settlement.outcome === 'done') return { kind: 'done', result: settlement.result };
+  if (settlement.outcome === 'release') return { kind: 'release' };
   const { outcome: kind, reason } = settlement;
   if (kind === 'reject' || settlement.delayMs === undefined) return { kind, reason };
   return { kind, reason, delayMs: settlement.delayMs };

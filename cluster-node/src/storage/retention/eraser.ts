@@ -11,6 +11,7 @@ import type { Place } from '../store/key-value.ts';
 import type { LogStore } from '../store/log-store.ts';
 import { forgetDamagedBytes } from '../store/quarantine.ts';
 import { entryIn, segmentAt } from '../store/stored-log.ts';
+import { resultPlaces } from '../views/job-results.ts';
 import { locate } from '../views/locate.ts';
 import type { DueErasure, RequestedErasures } from '../views/requested-erasures.ts';
 import { forgetRemains, noteRemains, remains } from './remains.ts';
@@ -47,7 +48,7 @@ export interface EraserParts {
 }
 
 /**
- * Removes the bodies of messages whose erasure was requested from this node's disk, in the background: first from the store, and
+ * Removes the bodies of messages whose erasure was requested, and their results as jobs, from this node's disk, in the background: first from the store, and
  * then also from the unused parts of its files.
  */
 export class Eraser implements Stoppable {
@@ -148,19 +149,21 @@ export class Eraser implements Stoppable {
 
 function eraseMessages(slice: Slice, batch: Batch, indexes: Indexes, messages: readonly DueErasure[]): void {
   const bySegment = new Map<string, { readonly segment: Segment; readonly seqs: Set<number> }>();
+  const add = ({ origin, seq }: { readonly origin: string; readonly seq: number }, isNew: boolean): void => {
+    if (forgetDamagedBytes(batch, origin, seq) || isNew) noteRemains(batch, origin, seq);
+    const segment = segmentAt(batch, origin, seq);
+    if (segment === undefined || entryIn(segment, seq) === undefined) return;
+    noteRemains(batch, origin, seq);
+    const name = `${origin}/${segment.firstSeq}`;
+    const found = bySegment.get(name) ?? { segment, seqs: new Set() };
+    bySegment.set(name, found);
+    found.seqs.add(seq);
+  };
   for (const { id, isNew } of messages) {
     try {
       const place = locate(batch, indexes, id);
-      if (place === undefined) continue;
-      const { origin, seq } = place;
-      if (forgetDamagedBytes(batch, origin, seq) || isNew) noteRemains(batch, origin, seq);
-      const segment = segmentAt(batch, origin, seq);
-      if (segment === undefined || entryIn(segment, seq) === undefined) continue;
-      noteRemains(batch, origin, seq);
-      const name = `${origin}/${segment.firstSeq}`;
-      const found = bySegment.get(name) ?? { segment, seqs: new Set() };
-      bySegment.set(name, found);
-      found.seqs.add(seq);
+      if (place !== undefined) add(place, isNew);
+      for (const result of resultPlaces(batch, id)) add(result, isNew);
     } catch (error) {
       slice.skip(error);
     }

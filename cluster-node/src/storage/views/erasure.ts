@@ -1,7 +1,7 @@
 /** Erases message bodies. Their hashes stay, and the views are updated to match the remaining messages. */
 import { equalBytes, toHex } from '@grapevine/shared/log/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
-import { isInternalTopic } from '@grapevine/shared/log/internal-topics.ts';
+import { isInternalTopic, resultsTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import { entryLength, leafOf, type Segment, type SegmentRecord } from '../../replication/wire/segment.ts';
@@ -50,8 +50,8 @@ export function eraseEntries(
     requireSame(hash, record, leafHash, entry);
     records[seq - firstSeq] = { kind: 'erased', leafHash };
     const { topic, author, idempotencyKey } = entry;
-    // Other nodes need their records, and these contain no texts of users.
-    if (!isInternalTopic(topic)) noteArchived(batch, origin, seq);
+    // Other nodes need their records, and only results contain texts of users.
+    if (!isInternalTopic(topic) || topic === resultsTopic) noteArchived(batch, origin, seq);
     const bytes = entryLength(segment, seq);
     erased.push({ topic, bytes });
     const key = seqKey(origin, seq);

@@ -1,6 +1,6 @@
 import type { ErasedMessage } from '@grapevine/shared/contracts/node-api.ts';
 import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/log/bytes.ts';
-import { erasuresTopic, recordMark } from '@grapevine/shared/log/internal-topics.ts';
+import { erasuresTopic, recordMark, resultsTopic } from '@grapevine/shared/log/internal-topics.ts';
 import { hashAt, hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { EntryDraft } from '../../replication/core/entry-draft.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
@@ -119,7 +119,7 @@ export class RequestedErasures {
     }
   }
 
-  /** Notes a segment that was committed: it may contain erasure records, and messages that were erased before they arrived. */
+  /** Notes a segment that was committed: it may contain erasure records, messages that were erased before they arrived, and their results. */
   committed({ entries, leafHashes }: Pick<CheckedSegment, 'entries' | 'leafHashes'>): void {
     for (const [i, entry] of entries.entries()) {
       if (entry === undefined) continue;
@@ -127,6 +127,8 @@ export class RequestedErasures {
       if (this.#topics.size === 0) continue;
       const id = toHex(hashAt(leafHashes, i));
       if (this.#topics.has(id)) this.#addDue({ id, isNew: true });
+      const job = entry.topic === resultsTopic ? entry.key : undefined;
+      if (job !== undefined && this.#topics.has(job)) this.#addDue({ id: job, isNew: false });
     }
   }
 

@@ -12,7 +12,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file grapevine/v1/queues.proto.
  */
 export const file_grapevine_v1_queues: GenFile = /*@__PURE__*/
-  fileDesc("ChlncmFwZXZpbmUvdjEvcXVldWVzLnByb3RvEgxncmFwZXZpbmUudjEi2gIKDURlZmluZVJlcXVlc3QSDQoFZ3JvdXAYASABKAkSDgoGdG9waWNzGAIgAygJEhQKB29yZGVyZWQYAyABKAhIAIgBARIUCgxtYXhfYXR0ZW1wdHMYBCABKA0SFQoNbWF4X2luX2ZsaWdodBgFIAEoDRITCgZwYXVzZWQYBiABKAhIAYgBARIWCg5za2lwX2JlZm9yZV9tcxgHIAEoBBIkCgZmaWx0ZXIYCCABKAsyFC5ncmFwZXZpbmUudjEuRmlsdGVyEisKCnJhdGVfbGltaXQYCSABKAsyFy5ncmFwZXZpbmUudjEuUmF0ZUxpbWl0EhYKCW1heF9kZXB0aBgKIAEoDUgCiAEBEhkKDGtlZXBfcmVzdWx0cxgLIAEoCEgDiAEBQgoKCF9vcmRlcmVkQgkKB19wYXVzZWRCDAoKX21heF9kZXB0aEIPCg1fa2VlcF9yZXN1bHRzIikKCVJhdGVMaW1pdBIMCgRqb2JzGAEgASgNEg4KBnBlcl9tcxgCIAEoDSIQCg5EZWZpbmVSZXNwb25zZSIeCg1SZW1vdmVSZXF1ZXN0Eg0KBWdyb3VwGAEgASgJIhAKDlJlbW92ZVJlc3BvbnNlIj0KDExlYXNlUmVxdWVzdBINCgVncm91cBgBIAEoCRINCgVjb3VudBgCIAEoDRIPCgd3YWl0X21zGAMgASgNIjAKDUxlYXNlUmVzcG9uc2USHwoEam9icxgBIAMoCzIRLmdyYXBldmluZS52MS5Kb2IikQEKA0pvYhImCgdtZXNzYWdlGAEgASgLMhUuZ3JhcGV2aW5lLnYxLk1lc3NhZ2USDwoHcmVjZWlwdBgCIAEoCRIVCg1mZW5jaW5nX3Rva2VuGAMgASgEEg8KB2F0dGVtcHQYBCABKA0SEAoIbGVhc2VfbXMYBSABKA0SFwoPaWRlbXBvdGVuY3lfa2V5GAYgASgJIk0KDVNldHRsZVJlcXVlc3QSDQoFZ3JvdXAYASABKAkSLQoLc2V0dGxlbWVudHMYAiADKAsyGC5ncmFwZXZpbmUudjEuU2V0dGxlbWVudCJ5CgpTZXR0bGVtZW50Eg8KB3JlY2VpcHQYASABKAkSJgoHb3V0Y29tZRgCIAEoDjIVLmdyYXBldmluZS52MS5PdXRjb21lEg4KBnJlYXNvbhgDIAEoCRIVCghkZWxheV9tcxgEIAEoDUgAiAEBQgsKCV9kZWxheV9tcyJBCg5TZXR0bGVSZXNwb25zZRIvCgdyZXN1bHRzGAEgAygOMh4uZ3JhcGV2aW5lLnYxLlNldHRsZW1lbnRSZXN1bHQiMAoNRXh0ZW5kUmVxdWVzdBINCgVncm91cBgBIAEoCRIQCghyZWNlaXB0cxgCIAMoCSIiCg5FeHRlbmRSZXNwb25zZRIQCghsZWFzZV9tcxgBIAMoDSJcCgtXb3JrUmVxdWVzdBINCgVncm91cBgBIAEoCRIPCgdjcmVkaXRzGAIgASgNEi0KC3NldHRsZW1lbnRzGAMgAygLMhguZ3JhcGV2aW5lLnYxLlNldHRsZW1lbnQiWQoMV29ya1Jlc3BvbnNlEh4KA2pvYhgBIAEoCzIRLmdyYXBldmluZS52MS5Kb2ISKQoHc2V0dGxlZBgCIAMoCzIYLmdyYXBldmluZS52MS5TZXR0bGVkSm9iIk0KClNldHRsZWRKb2ISDwoHcmVjZWlwdBgBIAEoCRIuCgZyZXN1bHQYAiABKA4yHi5ncmFwZXZpbmUudjEuU2V0dGxlbWVudFJlc3VsdCI9Cg5JbnNwZWN0UmVxdWVzdBINCgVncm91cBgBIAEoCRINCgVsaW1pdBgCIAEoDRINCgVhZnRlchgDIAEoCSKrAwoPSW5zcGVjdFJlc3BvbnNlEg4KBnRvcGljcxgBIAMoCRIPCgdvcmRlcmVkGAIgASgIEhQKDG1heF9hdHRlbXB0cxgDIAEoDRINCgVvd25lchgEIAEoCRIRCglpbl9mbGlnaHQYBSABKA0SMQoJdW5zZXR0bGVkGAYgAygLMh4uZ3JhcGV2aW5lLnYxLlVuc2V0dGxlZE1lc3NhZ2USDAoEbmV4dBgHIAEoCRIVCg1tYXhfaW5fZmxpZ2h0GAggASgNEg4KBnBhdXNlZBgJIAEoCBINCgVkZXB0aBgKIAEoBBIRCglvbGRlc3RfbXMYCyABKAQSEAoIcmV0cnlpbmcYDCABKA0SFAoMZGVhZF9sZXR0ZXJzGA0gASgEEiQKBmZpbHRlchgOIAEoCzIULmdyYXBldmluZS52MS5GaWx0ZXISKwoKcmF0ZV9saW1pdBgPIAEoCzIXLmdyYXBldmluZS52MS5SYXRlTGltaXQSFgoJbWF4X2RlcHRoGBAgASgNSACIAQESFAoMa2VlcF9yZXN1bHRzGBEgASgIQgwKCl9tYXhfZGVwdGgiLwoNUmVwbGF5UmVxdWVzdBINCgVncm91cBgBIAEoCRIPCgdmcm9tX21zGAIgASgEIhAKDlJlcGxheVJlc3BvbnNlIjEKEUxpc3RHcm91cHNSZXF1ZXN0Eg0KBWxpbWl0GAEgASgNEg0KBWFmdGVyGAIgASgJIkcKEkxpc3RHcm91cHNSZXNwb25zZRIjCgZncm91cHMYASADKAsyEy5ncmFwZXZpbmUudjEuR3JvdXASDAoEbmV4dBgCIAEoCSKOAQoFR3JvdXASDAoEbmFtZRgBIAEoCRIOCgZ0b3BpY3MYAiADKAkSDgoGcGF1c2VkGAMgASgIEg0KBW93bmVyGAQgASgJEg0KBWRlcHRoGAUgASgEEhEKCW9sZGVzdF9tcxgGIAEoBBIQCghyZXRyeWluZxgHIAEoDRIUCgxkZWFkX2xldHRlcnMYCCABKAQioQEKEFVuc2V0dGxlZE1lc3NhZ2USCgoCaWQYASABKAkSDQoFdG9waWMYAiABKAkSCwoDa2V5GAMgASgJEhAKCGF0dGVtcHRzGAQgASgNEgsKA3doeRgFIAEoCRIQCgh1bnRpbF9tcxgGIAEoBBIOCgZyZWFzb24YByABKAkSDgoGYmVoaW5kGAggASgJEhQKDHB1Ymxpc2hlZF9tcxgJIAEoBCpwCgdPdXRjb21lEhcKE09VVENPTUVfVU5TUEVDSUZJRUQQABIQCgxPVVRDT01FX0RPTkUQARIRCg1PVVRDT01FX1JFVFJZEAISEgoOT1VUQ09NRV9SRUpFQ1QQAxITCg9PVVRDT01FX1JFTEVBU0UQBCpwChBTZXR0bGVtZW50UmVzdWx0EiEKHVNFVFRMRU1FTlRfUkVTVUxUX1VOU1BFQ0lGSUVEEAASHQoZU0VUVExFTUVOVF9SRVNVTFRfU0VUVExFRBABEhoKFlNFVFRMRU1FTlRfUkVTVUxUX0xBVEUQAjKJBQoGUXVldWVzEkMKBkRlZmluZRIbLmdyYXBldmluZS52MS5EZWZpbmVSZXF1ZXN0GhwuZ3JhcGV2aW5lLnYxLkRlZmluZVJlc3BvbnNlEkMKBlJlbW92ZRIbLmdyYXBldmluZS52MS5SZW1vdmVSZXF1ZXN0GhwuZ3JhcGV2aW5lLnYxLlJlbW92ZVJlc3BvbnNlEkAKBUxlYXNlEhouZ3JhcGV2aW5lLnYxLkxlYXNlUmVxdWVzdBobLmdyYXBldmluZS52MS5MZWFzZVJlc3BvbnNlEkMKBlNldHRsZRIbLmdyYXBldmluZS52MS5TZXR0bGVSZXF1ZXN0GhwuZ3JhcGV2aW5lLnYxLlNldHRsZVJlc3BvbnNlEkMKBkV4dGVuZBIbLmdyYXBldmluZS52MS5FeHRlbmRSZXF1ZXN0GhwuZ3JhcGV2aW5lLnYxLkV4dGVuZFJlc3BvbnNlEkEKBFdvcmsSGS5ncmFwZXZpbmUudjEuV29ya1JlcXVlc3QaGi5ncmFwZXZpbmUudjEuV29ya1Jlc3BvbnNlKAEwARJLCgdJbnNwZWN0EhwuZ3JhcGV2aW5lLnYxLkluc3BlY3RSZXF1ZXN0Gh0uZ3JhcGV2aW5lLnYxLkluc3BlY3RSZXNwb25zZSIDkAIBEkMKBlJlcGxheRIbLmdyYXBldmluZS52MS5SZXBsYXlSZXF1ZXN0GhwuZ3JhcGV2aW5lLnYxLlJlcGxheVJlc3BvbnNlElQKCkxpc3RHcm91cHMSHy5ncmFwZXZpbmUudjEuTGlzdEdyb3Vwc1JlcXVlc3QaIC5ncmFwZXZpbmUudjEuTGlzdEdyb3Vwc1Jlc3BvbnNlIgOQAgFiBnByb3RvMw", [file_grapevine_v1_messages]);
+  fileDesc("ChlncmFwZXZpbmUvdjEvcXVldWVzLnByb3RvEgxncmFwZXZpbmUudjEi2gIKDURlZmluZVJlcXVlc3QSDQoFZ3JvdXAYASABKAkSDgoGdG9waWNzGAIgAygJEhQKB29yZGVyZWQYAyABKAhIAIgBARIUCgxtYXhfYXR0ZW1wdHMYBCABKA0SFQoNbWF4X2luX2ZsaWdodBgFIAEoDRITCgZwYXVzZWQYBiABKAhIAYgBARIWCg5za2lwX2JlZm9yZV9tcxgHIAEoBBIkCgZmaWx0ZXIYCCABKAsyFC5ncmFwZXZpbmUudjEuRmlsdGVyEisKCnJhdGVfbGltaXQYCSABKAsyFy5ncmFwZXZpbmUudjEuUmF0ZUxpbWl0EhYKCW1heF9kZXB0aBgKIAEoDUgCiAEBEhkKDGtlZXBfcmVzdWx0cxgLIAEoCEgDiAEBQgoKCF9vcmRlcmVkQgkKB19wYXVzZWRCDAoKX21heF9kZXB0aEIPCg1fa2VlcF9yZXN1bHRzIikKCVJhdGVMaW1pdBIMCgRqb2JzGAEgASgNEg4KBnBlcl9tcxgCIAEoDSIQCg5EZWZpbmVSZXNwb25zZSIeCg1SZW1vdmVSZXF1ZXN0Eg0KBWdyb3VwGAEgASgJIhAKDlJlbW92ZVJlc3BvbnNlIj0KDExlYXNlUmVxdWVzdBINCgVncm91cBgBIAEoCRINCgVjb3VudBgCIAEoDRIPCgd3YWl0X21zGAMgASgNIjAKDUxlYXNlUmVzcG9uc2USHwoEam9icxgBIAMoCzIRLmdyYXBldmluZS52MS5Kb2IivQEKA0pvYhImCgdtZXNzYWdlGAEgASgLMhUuZ3JhcGV2aW5lLnYxLk1lc3NhZ2USDwoHcmVjZWlwdBgCIAEoCRIVCg1mZW5jaW5nX3Rva2VuGAMgASgEEg8KB2F0dGVtcHQYBCABKA0SEAoIbGVhc2VfbXMYBSABKA0SFwoPaWRlbXBvdGVuY3lfa2V5GAYgASgJEhkKDGtlZXBzX3Jlc3VsdBgHIAEoCEgAiAEBQg8KDV9rZWVwc19yZXN1bHQiTQoNU2V0dGxlUmVxdWVzdBINCgVncm91cBgBIAEoCRItCgtzZXR0bGVtZW50cxgCIAMoCzIYLmdyYXBldmluZS52MS5TZXR0bGVtZW50IokBCgpTZXR0bGVtZW50Eg8KB3JlY2VpcHQYASABKAkSJgoHb3V0Y29tZRgCIAEoDjIVLmdyYXBldmluZS52MS5PdXRjb21lEg4KBnJlYXNvbhgDIAEoCRIVCghkZWxheV9tcxgEIAEoDUgAiAEBEg4KBnJlc3VsdBgKIAEoCUILCglfZGVsYXlfbXMiQQoOU2V0dGxlUmVzcG9uc2USLwoHcmVzdWx0cxgBIAMoDjIeLmdyYXBldmluZS52MS5TZXR0bGVtZW50UmVzdWx0IjAKDUV4dGVuZFJlcXVlc3QSDQoFZ3JvdXAYASABKAkSEAoIcmVjZWlwdHMYAiADKAkiIgoORXh0ZW5kUmVzcG9uc2USEAoIbGVhc2VfbXMYASADKA0ijAEKC1dvcmtSZXF1ZXN0Eg0KBWdyb3VwGAEgASgJEg8KB2NyZWRpdHMYAiABKA0SLQoLc2V0dGxlbWVudHMYAyADKAsyGC5ncmFwZXZpbmUudjEuU2V0dGxlbWVudBIuCghwcm9ncmVzcxgEIAMoCzIcLmdyYXBldmluZS52MS5Qcm9ncmVzc1JlcG9ydCJZCgxXb3JrUmVzcG9uc2USHgoDam9iGAEgASgLMhEuZ3JhcGV2aW5lLnYxLkpvYhIpCgdzZXR0bGVkGAIgAygLMhguZ3JhcGV2aW5lLnYxLlNldHRsZWRKb2IiTQoKU2V0dGxlZEpvYhIPCgdyZWNlaXB0GAEgASgJEi4KBnJlc3VsdBgCIAEoDjIeLmdyYXBldmluZS52MS5TZXR0bGVtZW50UmVzdWx0IlUKFVJlcG9ydFByb2dyZXNzUmVxdWVzdBINCgVncm91cBgBIAEoCRItCgdyZXBvcnRzGAIgAygLMhwuZ3JhcGV2aW5lLnYxLlByb2dyZXNzUmVwb3J0IjMKDlByb2dyZXNzUmVwb3J0Eg8KB3JlY2VpcHQYASABKAkSEAoIcHJvZ3Jlc3MYAiABKAkiGAoWUmVwb3J0UHJvZ3Jlc3NSZXNwb25zZSIqCg1HZXRKb2JSZXF1ZXN0Eg0KBWdyb3VwGAEgASgJEgoKAmlkGAIgASgJIjYKDkdldEpvYlJlc3BvbnNlEiQKA2pvYhgBIAEoCzIXLmdyYXBldmluZS52MS5Kb2JTdGF0dXMiLgoQV2F0Y2hKb2JzUmVxdWVzdBINCgVncm91cBgBIAEoCRILCgNpZHMYAiADKAkiOQoRV2F0Y2hKb2JzUmVzcG9uc2USJAoDam9iGAEgASgLMhcuZ3JhcGV2aW5lLnYxLkpvYlN0YXR1cyKJAQoJSm9iU3RhdHVzEgoKAmlkGAEgASgJEg0KBXN0YXRlGAIgASgJEhAKCGF0dGVtcHRzGAMgASgNEgsKA3doeRgEIAEoCRIQCgh1bnRpbF9tcxgFIAEoBBIOCgZyZWFzb24YBiABKAkSEAoIcHJvZ3Jlc3MYByABKAkSDgoGcmVzdWx0GAggASgJIj0KDkluc3BlY3RSZXF1ZXN0Eg0KBWdyb3VwGAEgASgJEg0KBWxpbWl0GAIgASgNEg0KBWFmdGVyGAMgASgJIqsDCg9JbnNwZWN0UmVzcG9uc2USDgoGdG9waWNzGAEgAygJEg8KB29yZGVyZWQYAiABKAgSFAoMbWF4X2F0dGVtcHRzGAMgASgNEg0KBW93bmVyGAQgASgJEhEKCWluX2ZsaWdodBgFIAEoDRIxCgl1bnNldHRsZWQYBiADKAsyHi5ncmFwZXZpbmUudjEuVW5zZXR0bGVkTWVzc2FnZRIMCgRuZXh0GAcgASgJEhUKDW1heF9pbl9mbGlnaHQYCCABKA0SDgoGcGF1c2VkGAkgASgIEg0KBWRlcHRoGAogASgEEhEKCW9sZGVzdF9tcxgLIAEoBBIQCghyZXRyeWluZxgMIAEoDRIUCgxkZWFkX2xldHRlcnMYDSABKAQSJAoGZmlsdGVyGA4gASgLMhQuZ3JhcGV2aW5lLnYxLkZpbHRlchIrCgpyYXRlX2xpbWl0GA8gASgLMhcuZ3JhcGV2aW5lLnYxLlJhdGVMaW1pdBIWCgltYXhfZGVwdGgYECABKA1IAIgBARIUCgxrZWVwX3Jlc3VsdHMYESABKAhCDAoKX21heF9kZXB0aCIvCg1SZXBsYXlSZXF1ZXN0Eg0KBWdyb3VwGAEgASgJEg8KB2Zyb21fbXMYAiABKAQiEAoOUmVwbGF5UmVzcG9uc2UiMQoRTGlzdEdyb3Vwc1JlcXVlc3QSDQoFbGltaXQYASABKA0SDQoFYWZ0ZXIYAiABKAkiRwoSTGlzdEdyb3Vwc1Jlc3BvbnNlEiMKBmdyb3VwcxgBIAMoCzITLmdyYXBldmluZS52MS5Hcm91cBIMCgRuZXh0GAIgASgJIo4BCgVHcm91cBIMCgRuYW1lGAEgASgJEg4KBnRvcGljcxgCIAMoCRIOCgZwYXVzZWQYAyABKAgSDQoFb3duZXIYBCABKAkSDQoFZGVwdGgYBSABKAQSEQoJb2xkZXN0X21zGAYgASgEEhAKCHJldHJ5aW5nGAcgASgNEhQKDGRlYWRfbGV0dGVycxgIIAEoBCKhAQoQVW5zZXR0bGVkTWVzc2FnZRIKCgJpZBgBIAEoCRINCgV0b3BpYxgCIAEoCRILCgNrZXkYAyABKAkSEAoIYXR0ZW1wdHMYBCABKA0SCwoDd2h5GAUgASgJEhAKCHVudGlsX21zGAYgASgEEg4KBnJlYXNvbhgHIAEoCRIOCgZiZWhpbmQYCCABKAkSFAoMcHVibGlzaGVkX21zGAkgASgEKnAKB091dGNvbWUSFwoTT1VUQ09NRV9VTlNQRUNJRklFRBAAEhAKDE9VVENPTUVfRE9ORRABEhEKDU9VVENPTUVfUkVUUlkQAhISCg5PVVRDT01FX1JFSkVDVBADEhMKD09VVENPTUVfUkVMRUFTRRAEKnAKEFNldHRsZW1lbnRSZXN1bHQSIQodU0VUVExFTUVOVF9SRVNVTFRfVU5TUEVDSUZJRUQQABIdChlTRVRUTEVNRU5UX1JFU1VMVF9TRVRUTEVEEAESGgoWU0VUVExFTUVOVF9SRVNVTFRfTEFURRACMoAHCgZRdWV1ZXMSQwoGRGVmaW5lEhsuZ3JhcGV2aW5lLnYxLkRlZmluZVJlcXVlc3QaHC5ncmFwZXZpbmUudjEuRGVmaW5lUmVzcG9uc2USQwoGUmVtb3ZlEhsuZ3JhcGV2aW5lLnYxLlJlbW92ZVJlcXVlc3QaHC5ncmFwZXZpbmUudjEuUmVtb3ZlUmVzcG9uc2USQAoFTGVhc2USGi5ncmFwZXZpbmUudjEuTGVhc2VSZXF1ZXN0GhsuZ3JhcGV2aW5lLnYxLkxlYXNlUmVzcG9uc2USQwoGU2V0dGxlEhsuZ3JhcGV2aW5lLnYxLlNldHRsZVJlcXVlc3QaHC5ncmFwZXZpbmUudjEuU2V0dGxlUmVzcG9uc2USQwoGRXh0ZW5kEhsuZ3JhcGV2aW5lLnYxLkV4dGVuZFJlcXVlc3QaHC5ncmFwZXZpbmUudjEuRXh0ZW5kUmVzcG9uc2USQQoEV29yaxIZLmdyYXBldmluZS52MS5Xb3JrUmVxdWVzdBoaLmdyYXBldmluZS52MS5Xb3JrUmVzcG9uc2UoATABElsKDlJlcG9ydFByb2dyZXNzEiMuZ3JhcGV2aW5lLnYxLlJlcG9ydFByb2dyZXNzUmVxdWVzdBokLmdyYXBldmluZS52MS5SZXBvcnRQcm9ncmVzc1Jlc3BvbnNlEkgKBkdldEpvYhIbLmdyYXBldmluZS52MS5HZXRKb2JSZXF1ZXN0GhwuZ3JhcGV2aW5lLnYxLkdldEpvYlJlc3BvbnNlIgOQAgESTgoJV2F0Y2hKb2JzEh4uZ3JhcGV2aW5lLnYxLldhdGNoSm9ic1JlcXVlc3QaHy5ncmFwZXZpbmUudjEuV2F0Y2hKb2JzUmVzcG9uc2UwARJLCgdJbnNwZWN0EhwuZ3JhcGV2aW5lLnYxLkluc3BlY3RSZXF1ZXN0Gh0uZ3JhcGV2aW5lLnYxLkluc3BlY3RSZXNwb25zZSIDkAIBEkMKBlJlcGxheRIbLmdyYXBldmluZS52MS5SZXBsYXlSZXF1ZXN0GhwuZ3JhcGV2aW5lLnYxLlJlcGxheVJlc3BvbnNlElQKCkxpc3RHcm91cHMSHy5ncmFwZXZpbmUudjEuTGlzdEdyb3Vwc1JlcXVlc3QaIC5ncmFwZXZpbmUudjEuTGlzdEdyb3Vwc1Jlc3BvbnNlIgOQAgFiBnByb3RvMw", [file_grapevine_v1_messages]);
 
 /**
  * @generated from message grapevine.v1.DefineRequest
@@ -268,6 +268,13 @@ export type Job = Message<"grapevine.v1.Job"> & {
    * @generated from field: string idempotency_key = 6;
    */
   idempotencyKey: string;
+
+  /**
+   * Set if the job or its group asks for a result.
+   *
+   * @generated from field: optional bool keeps_result = 7;
+   */
+  keepsResult?: boolean | undefined;
 };
 
 /**
@@ -330,6 +337,13 @@ export type Settlement = Message<"grapevine.v1.Settlement"> & {
    * @generated from field: optional uint32 delay_ms = 4;
    */
   delayMs?: number | undefined;
+
+  /**
+   * What a job that is done returns: JSON of at most 64 KiB. Anything else rejects the job. Send it only for jobs with `keeps_result`.
+   *
+   * @generated from field: string result = 10;
+   */
+  result: string;
 };
 
 /**
@@ -425,6 +439,13 @@ export type WorkRequest = Message<"grapevine.v1.WorkRequest"> & {
    * @generated from field: repeated grapevine.v1.Settlement settlements = 3;
    */
   settlements: Settlement[];
+
+  /**
+   * At most 100.
+   *
+   * @generated from field: repeated grapevine.v1.ProgressReport progress = 4;
+   */
+  progress: ProgressReport[];
 };
 
 /**
@@ -481,6 +502,219 @@ export const SettledJobSchema: GenMessage<SettledJob> = /*@__PURE__*/
   messageDesc(file_grapevine_v1_queues, 15);
 
 /**
+ * @generated from message grapevine.v1.ReportProgressRequest
+ */
+export type ReportProgressRequest = Message<"grapevine.v1.ReportProgressRequest"> & {
+  /**
+   * @generated from field: string group = 1;
+   */
+  group: string;
+
+  /**
+   * 1 to 100.
+   *
+   * @generated from field: repeated grapevine.v1.ProgressReport reports = 2;
+   */
+  reports: ProgressReport[];
+};
+
+/**
+ * Describes the message grapevine.v1.ReportProgressRequest.
+ * Use `create(ReportProgressRequestSchema)` to create a new message.
+ */
+export const ReportProgressRequestSchema: GenMessage<ReportProgressRequest> = /*@__PURE__*/
+  messageDesc(file_grapevine_v1_queues, 16);
+
+/**
+ * @generated from message grapevine.v1.ProgressReport
+ */
+export type ProgressReport = Message<"grapevine.v1.ProgressReport"> & {
+  /**
+   * @generated from field: string receipt = 1;
+   */
+  receipt: string;
+
+  /**
+   * JSON of at most 1 KiB.
+   *
+   * @generated from field: string progress = 2;
+   */
+  progress: string;
+};
+
+/**
+ * Describes the message grapevine.v1.ProgressReport.
+ * Use `create(ProgressReportSchema)` to create a new message.
+ */
+export const ProgressReportSchema: GenMessage<ProgressReport> = /*@__PURE__*/
+  messageDesc(file_grapevine_v1_queues, 17);
+
+/**
+ * @generated from message grapevine.v1.ReportProgressResponse
+ */
+export type ReportProgressResponse = Message<"grapevine.v1.ReportProgressResponse"> & {
+};
+
+/**
+ * Describes the message grapevine.v1.ReportProgressResponse.
+ * Use `create(ReportProgressResponseSchema)` to create a new message.
+ */
+export const ReportProgressResponseSchema: GenMessage<ReportProgressResponse> = /*@__PURE__*/
+  messageDesc(file_grapevine_v1_queues, 18);
+
+/**
+ * @generated from message grapevine.v1.GetJobRequest
+ */
+export type GetJobRequest = Message<"grapevine.v1.GetJobRequest"> & {
+  /**
+   * @generated from field: string group = 1;
+   */
+  group: string;
+
+  /**
+   * The id of the message.
+   *
+   * @generated from field: string id = 2;
+   */
+  id: string;
+};
+
+/**
+ * Describes the message grapevine.v1.GetJobRequest.
+ * Use `create(GetJobRequestSchema)` to create a new message.
+ */
+export const GetJobRequestSchema: GenMessage<GetJobRequest> = /*@__PURE__*/
+  messageDesc(file_grapevine_v1_queues, 19);
+
+/**
+ * @generated from message grapevine.v1.GetJobResponse
+ */
+export type GetJobResponse = Message<"grapevine.v1.GetJobResponse"> & {
+  /**
+   * @generated from field: grapevine.v1.JobStatus job = 1;
+   */
+  job?: JobStatus | undefined;
+};
+
+/**
+ * Describes the message grapevine.v1.GetJobResponse.
+ * Use `create(GetJobResponseSchema)` to create a new message.
+ */
+export const GetJobResponseSchema: GenMessage<GetJobResponse> = /*@__PURE__*/
+  messageDesc(file_grapevine_v1_queues, 20);
+
+/**
+ * @generated from message grapevine.v1.WatchJobsRequest
+ */
+export type WatchJobsRequest = Message<"grapevine.v1.WatchJobsRequest"> & {
+  /**
+   * @generated from field: string group = 1;
+   */
+  group: string;
+
+  /**
+   * 1 to 100.
+   *
+   * @generated from field: repeated string ids = 2;
+   */
+  ids: string[];
+};
+
+/**
+ * Describes the message grapevine.v1.WatchJobsRequest.
+ * Use `create(WatchJobsRequestSchema)` to create a new message.
+ */
+export const WatchJobsRequestSchema: GenMessage<WatchJobsRequest> = /*@__PURE__*/
+  messageDesc(file_grapevine_v1_queues, 21);
+
+/**
+ * Without a job: a heartbeat.
+ *
+ * @generated from message grapevine.v1.WatchJobsResponse
+ */
+export type WatchJobsResponse = Message<"grapevine.v1.WatchJobsResponse"> & {
+  /**
+   * @generated from field: grapevine.v1.JobStatus job = 1;
+   */
+  job?: JobStatus | undefined;
+};
+
+/**
+ * Describes the message grapevine.v1.WatchJobsResponse.
+ * Use `create(WatchJobsResponseSchema)` to create a new message.
+ */
+export const WatchJobsResponseSchema: GenMessage<WatchJobsResponse> = /*@__PURE__*/
+  messageDesc(file_grapevine_v1_queues, 22);
+
+/**
+ * What has become of a job.
+ *
+ * @generated from message grapevine.v1.JobStatus
+ */
+export type JobStatus = Message<"grapevine.v1.JobStatus"> & {
+  /**
+   * @generated from field: string id = 1;
+   */
+  id: string;
+
+  /**
+   * `waiting` or `running`; in the end `done`, `dead`, `cancelled` or `erased`. In a stream also `unknown`: the group has no such job that the caller may see.
+   *
+   * @generated from field: string state = 2;
+   */
+  state: string;
+
+  /**
+   * Failed attempts so far.
+   *
+   * @generated from field: uint32 attempts = 3;
+   */
+  attempts: number;
+
+  /**
+   * What it waits for, as in `UnsettledMessage`.
+   *
+   * @generated from field: string why = 4;
+   */
+  why: string;
+
+  /**
+   * When that ends, in milliseconds since 1970; 0 if unknown.
+   *
+   * @generated from field: uint64 until_ms = 5;
+   */
+  untilMs: bigint;
+
+  /**
+   * Why the last attempt failed, or why a job that is done lacks its result.
+   *
+   * @generated from field: string reason = 6;
+   */
+  reason: string;
+
+  /**
+   * What the worker of a running job has reported last, as JSON.
+   *
+   * @generated from field: string progress = 7;
+   */
+  progress: string;
+
+  /**
+   * What its worker has returned, as JSON; empty if nothing. Publish the job with the header `keep-result: true` to get it.
+   *
+   * @generated from field: string result = 8;
+   */
+  result: string;
+};
+
+/**
+ * Describes the message grapevine.v1.JobStatus.
+ * Use `create(JobStatusSchema)` to create a new message.
+ */
+export const JobStatusSchema: GenMessage<JobStatus> = /*@__PURE__*/
+  messageDesc(file_grapevine_v1_queues, 23);
+
+/**
  * @generated from message grapevine.v1.InspectRequest
  */
 export type InspectRequest = Message<"grapevine.v1.InspectRequest"> & {
@@ -509,7 +743,7 @@ export type InspectRequest = Message<"grapevine.v1.InspectRequest"> & {
  * Use `create(InspectRequestSchema)` to create a new message.
  */
 export const InspectRequestSchema: GenMessage<InspectRequest> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 16);
+  messageDesc(file_grapevine_v1_queues, 24);
 
 /**
  * @generated from message grapevine.v1.InspectResponse
@@ -626,7 +860,7 @@ export type InspectResponse = Message<"grapevine.v1.InspectResponse"> & {
  * Use `create(InspectResponseSchema)` to create a new message.
  */
 export const InspectResponseSchema: GenMessage<InspectResponse> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 17);
+  messageDesc(file_grapevine_v1_queues, 25);
 
 /**
  * @generated from message grapevine.v1.ReplayRequest
@@ -650,7 +884,7 @@ export type ReplayRequest = Message<"grapevine.v1.ReplayRequest"> & {
  * Use `create(ReplayRequestSchema)` to create a new message.
  */
 export const ReplayRequestSchema: GenMessage<ReplayRequest> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 18);
+  messageDesc(file_grapevine_v1_queues, 26);
 
 /**
  * @generated from message grapevine.v1.ReplayResponse
@@ -663,7 +897,7 @@ export type ReplayResponse = Message<"grapevine.v1.ReplayResponse"> & {
  * Use `create(ReplayResponseSchema)` to create a new message.
  */
 export const ReplayResponseSchema: GenMessage<ReplayResponse> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 19);
+  messageDesc(file_grapevine_v1_queues, 27);
 
 /**
  * @generated from message grapevine.v1.ListGroupsRequest
@@ -689,7 +923,7 @@ export type ListGroupsRequest = Message<"grapevine.v1.ListGroupsRequest"> & {
  * Use `create(ListGroupsRequestSchema)` to create a new message.
  */
 export const ListGroupsRequestSchema: GenMessage<ListGroupsRequest> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 20);
+  messageDesc(file_grapevine_v1_queues, 28);
 
 /**
  * @generated from message grapevine.v1.ListGroupsResponse
@@ -713,7 +947,7 @@ export type ListGroupsResponse = Message<"grapevine.v1.ListGroupsResponse"> & {
  * Use `create(ListGroupsResponseSchema)` to create a new message.
  */
 export const ListGroupsResponseSchema: GenMessage<ListGroupsResponse> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 21);
+  messageDesc(file_grapevine_v1_queues, 29);
 
 /**
  * @generated from message grapevine.v1.Group
@@ -775,7 +1009,7 @@ export type Group = Message<"grapevine.v1.Group"> & {
  * Use `create(GroupSchema)` to create a new message.
  */
 export const GroupSchema: GenMessage<Group> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 22);
+  messageDesc(file_grapevine_v1_queues, 30);
 
 /**
  * @generated from message grapevine.v1.UnsettledMessage
@@ -846,7 +1080,7 @@ export type UnsettledMessage = Message<"grapevine.v1.UnsettledMessage"> & {
  * Use `create(UnsettledMessageSchema)` to create a new message.
  */
 export const UnsettledMessageSchema: GenMessage<UnsettledMessage> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 23);
+  messageDesc(file_grapevine_v1_queues, 31);
 
 /**
  * What became of a job.
@@ -940,7 +1174,7 @@ export const SettlementResultSchema: GenEnum<SettlementResult> = /*@__PURE__*/
  * Distributes messages to workers. A group delivers each message of its topics to one worker at a time, until the message is settled. A group that is
  * not defined reads the topic with its own name: publish to `invoices`, then work on the group `invoices`.
  *
- * Every method requires the scope `queues:work` for the group, and `messages:read` for its topics. While a node that delivered a group has failed, calls
+ * Every method but `GetJob` and `WatchJobs` requires the scope `queues:work` for the group, and `messages:read` for its topics. While a node that delivered a group has failed, calls
  * wait for the next one, usually for less than five seconds.
  *
  * @generated from service grapevine.v1.Queues
@@ -1007,6 +1241,36 @@ export const Queues: GenService<{
     methodKind: "bidi_streaming";
     input: typeof WorkRequestSchema;
     output: typeof WorkResponseSchema;
+  },
+  /**
+   * Shows the readers of jobs how far these are. Progress is not stored.
+   *
+   * @generated from rpc grapevine.v1.Queues.ReportProgress
+   */
+  reportProgress: {
+    methodKind: "unary";
+    input: typeof ReportProgressRequestSchema;
+    output: typeof ReportProgressResponseSchema;
+  },
+  /**
+   * Returns the state and result of a job, to its author and to callers that may work on its group. Fails with `NOT_FOUND` for others.
+   *
+   * @generated from rpc grapevine.v1.Queues.GetJob
+   */
+  getJob: {
+    methodKind: "unary";
+    input: typeof GetJobRequestSchema;
+    output: typeof GetJobResponseSchema;
+  },
+  /**
+   * Like `GetJob` for several jobs, followed by their changes; those that last only briefly can be left out. Ends when all jobs have ended.
+   *
+   * @generated from rpc grapevine.v1.Queues.WatchJobs
+   */
+  watchJobs: {
+    methodKind: "server_streaming";
+    input: typeof WatchJobsRequestSchema;
+    output: typeof WatchJobsResponseSchema;
   },
   /**
    * Returns the state of a group, and why its messages are waiting.

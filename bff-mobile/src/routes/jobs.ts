@@ -1,0 +1,66 @@
+import { hashSchema } from '@grapevine/shared/contracts/identifiers.ts';
+import { jobStatusSchema, type KnownJobStatus } from '@grapevine/shared/contracts/job-api.ts';
+import { operations } from '@grapevine/shared/contracts/operations.ts';
+import { wholeNumber } from '@grapevine/shared/contracts/whole-number.ts';
+import type { BffRequest } from '@grapevine/shared/http/bff-server.ts';
+import { parseInput } from '@grapevine/shared/http/parse.ts';
+import { z } from 'zod';
+import { ifNoneMatch } from '../contract/requests.ts';
+import { size } from '../contract/responses.ts';
+import { content, endpoint, type Parameter } from '../endpoint.ts';
+import { groupOf, groupParameter, queueErrors } from './queues.ts';
+
+/** Proxies, including the gateway, abort requests without a response after 30 s, and the group may have to find its owner first. */
+const maxWaitSeconds = 20;
+
+export const jobParameter: Parameter = {
+  name: 'id',
+  in: 'path',
+  schema: hashSchema,
+  description: 'The id of the message.',
+};
+
+export const jobSchema = z.object({
+  id: hashSchema,
+  state: jobStatusSchema.shape.state.exclude(['unknown']).describe('All but `waiting` and `running` are final.'),
+  attempts: size.describe('Failed attempts so far.'),
+  why: z.string().optional().describe('What it waits for, as in the unsettled messages of a group.'),
+  until: z.iso.datetime().optional().describe('When that ends, if it is known.'),
+  reason: z.string().optional().describe('Why the last attempt failed, or why a job that is done lacks its result.'),
+  progress: z.string().optional().describe('What the worker of a running job has reported last, as JSON.'),
+  result: z
+    .string()
+    .optional()
+    .describe('What its worker has returned, as JSON. Publish the job with the header `keep-result: true` to get it.'),
+});
+
+export const jobEndpoints = [
+  endpoint({
+    method: 'get',
+    path: '/queues/{group}/jobs/{id}',
+    id: 'getJob',
+    tag: 'queues',
+    summary: 'Get the state and result of a job',
+    description: 'For the author of the job, and for callers that may work on its group.',
+    scope: operations.readJobs.scope,
+    parameters: [groupParameter, jobParameter, ifNoneMatch],
+    query: z.strictObject({
+      wait: wholeNumber(0, maxWaitSeconds)
+        .optional()
+        .describe('Seconds for which the response waits for the end of the job.'),
+    }),
+    responses: content('The state of the job.', { name: 'Job', of: jobSchema }),
+    errors: [...queueErrors, 'INVALID_TOPIC', 'NO_GROUP', 'NOT_FOUND'],
+    async handle({ request, caller, query: { wait = 0 } }, { cluster }) {
+      return { body: jobView(await cluster.jobs.read(caller, groupOf(request), jobIdOf(request), wait * 1_000)) };
+    },
+  }),
+];
+
+export function jobIdOf({ params }: BffRequest): string {
+  return parseInput(hashSchema, params['id'], 'id');
+}
+
+export function jobView({ atMs, ...status }: KnownJobStatus) {
+  return { ...status, until: atMs === undefined ? undefined : new Date(atMs).toISOString() };
+}

@@ -1,0 +1,47 @@
+import type { JobStatus } from '@grapevine/shared/contracts/job-api.ts';
+import { asksForResult, jobAuthorOf, onlyGroupOf } from '@grapevine/shared/contracts/queue-headers.ts';
+import type { LocalEntry } from '../../replication/wire/archived-record.ts';
+import type { Views } from '../../storage/views/views.ts';
+import { isSkippedBy } from '../core/job-filter.ts';
+import type { JobQuery, JobState } from '../core/job-states.ts';
+import type { GroupRules } from '../core/records.ts';
+import type { JobFilter } from './queue-service.ts';
+
+export type JobViews = Pick<Views, 'locate' | 'entry' | 'byIdempotencyKey'>;
+
+/** Finds a job of a group by its id. One that the caller may not see is `unknown`, like a message that is no job of the group. Throws `DataDamage`. */
+export function findJob(
+  views: JobViews,
+  group: string,
+  { topics, filter }: Pick<GroupRules, 'topics' | 'filter'>,
+  id: string,
+  isVisible: JobFilter,
+): JobQuery | 'unknown' | 'erased' {
+  const place = views.locate(id);
+  if (place === undefined) return 'unknown';
+  const entry = views.entry(place.origin, place.seq)?.entry;
+  if (entry === undefined) return isVisible(topics, undefined) ? 'erased' : 'unknown';
+  const isJob = (one: LocalEntry): boolean =>
+    topics.includes(one.topic) && !isSkippedBy(filter, one) && (onlyGroupOf(one.headers) ?? group) === group;
+  if (!isJob(entry) || !isVisible(topics, { topic: entry.topic, author: jobAuthorOf(entry) })) return 'unknown';
+  const { author, idempotencyKey } = entry;
+  const first = idempotencyKey === undefined ? undefined : views.byIdempotencyKey(author, idempotencyKey);
+  if (first === undefined || first.id === id) return queryOf(entry);
+  return isJob(first.entry) ? { ...queryOf(entry), original: queryOf(first.entry) } : 'unknown';
+}
+
+function queryOf({ origin, seq, headers }: LocalEntry): JobQuery {
+  return { origin, seq, keepsResult: asksForResult(headers) };
+}
+
+/** It does not name the job behind which this one waits, because that may belong to another author. */
+export function statusOf(id: string, job: JobState | { readonly state: 'unknown' }): JobStatus {
+  if (job.state === 'erased' || job.state === 'unknown') return { id, state: job.state, attempts: 0 };
+  const { attempts, reason } = job;
+  if (job.state !== 'open') return { id, state: job.state, attempts, reason, result: job.value };
+  const { why } = job;
+  if (why.kind === 'in-flight') return { id, state: 'running', attempts, reason, progress: why.progress };
+  // Times that come from the monotonic clock differ by fractions between two reads.
+  const atMs = 'atMs' in why ? why.atMs : 'untilMs' in why ? why.untilMs : undefined;
+  return { id, state: 'waiting', attempts, reason, why: why.kind, atMs: atMs && Math.round(atMs) };
+}

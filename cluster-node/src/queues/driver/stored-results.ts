@@ -1,0 +1,75 @@
+import { deadLetterHeaders, deadLetterTopic } from '@grapevine/shared/contracts/queue-headers.ts';
+import { toHex } from '@grapevine/shared/log/bytes.ts';
+import { hlcToHex } from '@grapevine/shared/log/hlc.ts';
+import { resultsTopic } from '@grapevine/shared/log/internal-topics.ts';
+import type { EntryDraft } from '../../replication/core/entry-draft.ts';
+import { DataDamage, unlessDamaged } from '../../storage/store/damage.ts';
+import type { KeyValueReader } from '../../storage/store/key-value.ts';
+import { treeOf } from '../../storage/store/stored-log.ts';
+import { resultPlaces } from '../../storage/views/job-results.ts';
+import type { Views } from '../../storage/views/views.ts';
+import type { Ending, JobResult, ResultReader } from '../core/job-result.ts';
+import type { Place } from '../core/records.ts';
+import { decodeResult, encodeResult } from '../core/result-bytes.ts';
+import type { EntryReader } from './message-positions.ts';
+
+export interface StoredResultsParts {
+  /** Everything that is flushed. */
+  readonly store: KeyValueReader;
+  readonly readEntry: EntryReader;
+  readonly views: Pick<Views, 'entry' | 'page'>;
+  readonly onDamage: (damage: DataDamage) => void;
+}
+
+/** The results of jobs in the logs. */
+export class StoredResults implements ResultReader {
+  readonly #parts: StoredResultsParts;
+
+  constructor(parts: StoredResultsParts) {
+    this.#parts = parts;
+  }
+
+  /** Throws `DataDamage`. */
+  draftOf(result: JobResult, author: string): EntryDraft {
+    const [key, body] = [this.#idOf(result), encodeResult(result)];
+    return { topic: resultsTopic, key, author, contentType: 'application/octet-stream', headers: {}, body };
+  }
+
+  isErased({ origin, seq }: Place): boolean {
+    return unlessDamaged(() => this.#parts.views.entry(origin, seq) === undefined) === true;
+  }
+
+  resultsOf(group: string, job: Place): readonly JobResult[] | 'damaged' {
+    const { store, readEntry, onDamage } = this.#parts;
+    try {
+      return resultPlaces(store, this.#idOf(job)).flatMap(({ origin, firstSeq, seq }) => {
+        const body = readEntry(origin, firstSeq, seq)?.body;
+        const result = body && decodeResult(job, body);
+        return result?.group === group ? [result] : [];
+      });
+    } catch (error) {
+      if (!(error instanceof DataDamage)) throw error;
+      onDamage(error);
+      return 'damaged';
+    }
+  }
+
+  /** Searches as many of the dead letters after the job as one page can. */
+  deadLetterOf(group: string, { origin, seq }: Place): Ending | undefined {
+    const { views } = this.#parts;
+    const headers = unlessDamaged(() => {
+      const job = views.entry(origin, seq);
+      if (job === undefined) return undefined;
+      const after = { hlc: hlcToHex(job.entry.hlc), origin, seq };
+      const filter = { headers: { [deadLetterHeaders.id]: job.id } };
+      const { items } = views.page({ topic: deadLetterTopic(group), limit: 1, direction: 'forward', after, filter });
+      return items[0]?.entry.headers;
+    });
+    const { reason, attempts } = deadLetterHeaders;
+    return headers && { state: 'dead', attempts: Number(headers[attempts]) || 0, reason: headers[reason] };
+  }
+
+  #idOf({ origin, seq }: Place): string {
+    return toHex(treeOf(this.#parts.store, origin).node(0, seq));
+  }
+}
