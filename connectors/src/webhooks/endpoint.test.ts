@@ -120,6 +120,17 @@ test('failed webhooks are retried for days, and then become dead letters', async
   assert.match(lines.join('\n'), /"reason":"the response has status 500"/);
 });
 
+test('an endpoint can have its own retry schedule, or none', async () => {
+  const { port } = await startReceiver((_request, response) => response.writeHead(422).end());
+  for (const retryDelaysMs of [[60_000, 1_000], []]) {
+    const { queue } = startEndpoint(port, { retryDelaysMs });
+    queue.publish('"refused"');
+    await until('it is given up', () => queue.dead.length === 1);
+    assert.equal(queue.delays.length, retryDelaysMs.length);
+    assert.ok(retryDelaysMs.every((ms, i) => queue.delays[i] <= ms && queue.delays[i] >= 0.8 * ms));
+  }
+});
+
 test('redirects are failures', async () => {
   const paths: unknown[] = [];
   const { port } = await startReceiver((request, response) => {

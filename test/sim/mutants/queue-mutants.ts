@@ -113,6 +113,24 @@ export const queueMutants: readonly Mutant[] = [
     'this.#inDoubt = new Set(unfinished.slice(0, 0));',
   ),
   mutant(
+    'gives a worker more messages than the rate limit has left',
+    'group-queue.ts',
+    'Math.min(want.count, this.#rateRoom(now))',
+    'this.#rateRoom(now) > 0 ? want.count : 0',
+  ),
+  mutant(
+    'does not count promised messages for the rate limit',
+    'group-queue.ts',
+    '(left, { length }) => left - length',
+    '(left) => left',
+  ),
+  mutant(
+    'ignores what the previous owner has used of a rate limit',
+    'delivery-rates.ts',
+    'this.#inherited.has(group) && ',
+    'this.#inherited.size < 0 && ',
+  ),
+  mutant(
     'forgets the leases of workers in a replay',
     'group-changes.ts',
     '[...leases, ...state.replayRecords(',

@@ -16,6 +16,7 @@ export const promises = {
   Q8: 'a change of a group never takes effect after a later owner has served workers without it',
   Q9: 'a message is not delivered while its extended lease lasts, whatever is replayed',
   Q10: 'a message that the filter of its group skips is never delivered',
+  Q11: 'no period has more deliveries than the rate limit of the group allows, whichever nodes make them',
 } as const;
 
 export class BrokenPromise extends Error {
@@ -42,6 +43,8 @@ export class QueueChecker {
   readonly #lastToken = new Map<string, Token>();
   /** Keys on which a worker works, with the end of its lease. */
   readonly #busy = new Map<string, { readonly place: Place; readonly untilMs: number }>();
+  /** For each group with a rate limit, the times of its deliveries. */
+  readonly #deliveredMs = new Map<string, number[]>();
   readonly counts = { published: 0, deliveries: 0, repeated: 0, settled: 0 };
 
   constructor(nodes: readonly QueueNode[], nowMs: () => number) {
@@ -80,6 +83,7 @@ export class QueueChecker {
       throw new BrokenPromise('Q6', `${where} with token ${epoch}.${counter} after ${last.epoch}.${last.counter}`);
     }
     this.#lastToken.set(group, delivery.token);
+    this.#requireRate(simGroup, where);
     if (isOrdered) this.#requireOrder(node, simGroup, tracked, delivery, where);
   }
 
@@ -125,6 +129,17 @@ export class QueueChecker {
       ({ message, place }) =>
         topics.includes(message.topic) && this.#nodes.some(({ disk }) => disk.size(place.origin) > place.seq),
     );
+  }
+
+  #requireRate({ name, rateLimit }: SimGroup, where: string): void {
+    if (rateLimit === undefined) return;
+    const times = this.#deliveredMs.getOrInsert(name, []);
+    const sinceMs = this.#nowMs() - (times.at(-rateLimit.jobs) ?? Number.NEGATIVE_INFINITY);
+    // The clock of the node may be faster.
+    if (sinceMs < rateLimit.perMs * 0.97) {
+      throw new BrokenPromise('Q11', `${where}, after ${rateLimit.jobs} others within ${sinceMs.toFixed(0)} ms`);
+    }
+    times.push(this.#nowMs());
   }
 
   #requireOrder(

@@ -5,6 +5,7 @@ import type {
   QueueEvent,
   Settlement,
 } from '@grapevine/cluster-node/queues/core/events.ts';
+import type { RateLimit } from '@grapevine/shared/contracts/queue-api.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { ChangeChecker } from './change-checker.ts';
 import type { QueueChecker } from './queue-checker.ts';
@@ -15,6 +16,7 @@ export interface SimGroup {
   readonly topics: readonly string[];
   readonly filter?: { readonly author: string };
   readonly isOrdered: boolean;
+  readonly rateLimit?: RateLimit;
   /** Whether many of its jobs take longer than a lease. */
   readonly isSlow?: boolean;
 }
@@ -52,8 +54,8 @@ export class QueueWorkers {
 
   /** Defines a group, however long it takes, and then calls back. */
   define(group: SimGroup, then: () => void): void {
-    const { topics, filter, isOrdered } = group;
-    const rules = { topics, filter, isOrdered, maxAttempts: 5 };
+    const { topics, filter, isOrdered, rateLimit } = group;
+    const rules = { topics, filter, isOrdered, rateLimit, maxAttempts: 5 };
     this.#request(group, this.#anyNode(), { type: 'define', rules }, (response) => {
       if (response?.type === 'defined') then();
       else this.#world.schedule(50, () => this.define(group, then));

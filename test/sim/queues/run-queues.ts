@@ -22,14 +22,19 @@ const plainGroups: readonly SimGroup[] = [
   { name: 'billing', topics: ['orders', 'refunds'], isOrdered: true },
 ];
 const filteredGroups = plainGroups.map((group) => ({ ...group, filter: { author: 'ada' } }));
+/** A little less than is published, with a period that outlasts a change of the owner. */
+const limitedGroups = plainGroups.map((group) => ({
+  ...group,
+  rateLimit: { jobs: 15 * group.topics.length, perMs: 1_500 },
+}));
 const usualTopics = ['mails', 'orders', 'refunds', 'news'];
 
 /** Runs queues under faults, ends the faults, and checks that everything is settled. With every fourth seed, an operator changes further groups.
- * With two of five seeds, the groups have a filter. `prepare` can plan more for the run. */
+ * With two of five seeds, the groups have a filter, and with one a rate limit. `prepare` can plan more for the run. */
 export function runQueues(seed: number, prepare?: (world: QueueWorld) => void): QueueRun {
   const voters = seed % 3 === 0 ? 5 : 3;
   const world = new QueueWorld(seed, voters + (seed % 2), voters);
-  const groups = seed % 5 >= 3 ? filteredGroups : plainGroups;
+  const groups = [plainGroups, plainGroups, limitedGroups][seed % 5] ?? filteredGroups;
   prepare?.(world);
   try {
     for (const node of world.nodes) node.start();
@@ -37,7 +42,8 @@ export function runQueues(seed: number, prepare?: (world: QueueWorld) => void): 
       const start = (): void => {
         for (let worker = 0; worker < 3; worker++) world.workers.work(group);
       };
-      if (group.isOrdered || group.filter !== undefined) world.workers.define(group, start);
+      if (group.isOrdered || group.filter !== undefined || group.rateLimit !== undefined)
+        world.workers.define(group, start);
       else start();
     }
     const hasOperator = seed % 4 === 0;

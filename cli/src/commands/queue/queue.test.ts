@@ -42,6 +42,17 @@ test('lists all groups', async () => {
   assert.match((await queue(['list'], { items: [], next: null })).stdout, /no groups yet/);
 });
 
+test('sets and ends the limits of a group', async () => {
+  const limits = { rateLimit: { jobs: 5, perMs: 10_000 }, maxDepth: 70 };
+  const set = await queue(['define', 'mail', '--rate-limit', '5/10s', '--max-depth', '70'], { ...group, ...limits });
+  assert.deepEqual(set.requests[0]?.body, limits);
+  assert.match(set.stdout, / · rate limit 5\/10s · full at 70 unsettled/);
+  const ended = await queue(['define', 'mail', '--no-rate-limit', '--no-max-depth'], group);
+  assert.deepEqual(ended.requests[0]?.body, { rateLimit: null, maxDepth: null });
+  for (const wrong of ['5', '0/s', '5/2d', '5/week'])
+    assert.match((await queue(['define', 'mail', '--rate-limit', wrong], group)).stderr, /such as 100\/m/);
+});
+
 test('shows why messages are waiting, without their control characters', async () => {
   const { stdout, code } = await queue(['show', 'invoices'], { ...group, unsettled: [waiting], next: null });
   assert.equal(code, 0);
