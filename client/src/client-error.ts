@@ -16,6 +16,7 @@ const retryableCodes = [
   'PROVIDER_UNAVAILABLE',
   'NOT_OWNER',
   'NO_QUORUM',
+  'QUEUE_FULL',
   'QUARANTINED',
   'DISK_FULL',
   'DISK_FAILED',

@@ -18,6 +18,7 @@ import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import { release } from '@grapevine/shared/process/release.ts';
 import type { Logger } from 'pino';
+import type { Admission } from './admission.ts';
 import type { Repairs } from './integrity/damage/repairs.ts';
 import type { Scrubber } from './integrity/damage/scrubber.ts';
 import type { ForkWatch } from './integrity/forks/fork-watch.ts';
@@ -111,6 +112,8 @@ export class ClusterNode implements NodeFacade, Stoppable {
   readonly replica: Replica;
   readonly integrity: Integrity;
   readonly events = new EventEmitter<NodeEvents>();
+  /** Set by the work queues, which are opened after the node. */
+  admission: Admission | undefined;
   readonly #parts: ClusterNodeParts;
   readonly #publisher: Publisher;
   /** The start on the monotonic clock. */
@@ -162,9 +165,12 @@ export class ClusterNode implements NodeFacade, Stoppable {
   async publish(author: string, request: PublishRequest): Promise<PublishOutcome> {
     this.#requireWritable();
     if (this.schemas.loading !== undefined) await this.schemas.loading;
-    if (!request.messages.some(namesJobAuthor)) return await this.#publisher.publish(author, request);
+    const { admission } = this;
+    const preparing = admission?.prepare(request.messages);
+    if (preparing !== undefined) await preparing;
+    if (!request.messages.some(namesJobAuthor)) return await this.#publisher.publish(author, request, admission);
     const messages = await Promise.all(request.messages.map((message) => withoutFalseAuthor(this, message)));
-    return await this.#publisher.publish(author, { ...request, messages });
+    return await this.#publisher.publish(author, { ...request, messages }, admission);
   }
 
   async erase(requester: string, ids: readonly string[], concern: WriteConcern): Promise<PublishOutcome> {

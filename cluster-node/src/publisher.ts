@@ -4,6 +4,7 @@ import type { PublishRequest, PublishResult } from '@grapevine/shared/contracts/
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { requirePublishable } from '@grapevine/shared/log/entry.ts';
 import { hlcFromHex, hlcToHex } from '@grapevine/shared/log/hlc.ts';
+import type { Admission } from './admission.ts';
 import type { EntryDraft } from './replication/core/entry-draft.ts';
 import type { PublishOrder, ReplicaEffect, ReplicaEvent } from './replication/core/events.ts';
 import type { Views } from './storage/views/views.ts';
@@ -87,8 +88,9 @@ export class Publisher {
   }
 
   /** Publishes the messages whose idempotency keys are new, all or none. `request` has passed `publishRequestSchema`. */
-  publish(author: string, request: PublishRequest): Promise<PublishOutcome> {
-    return this.#write(author, request.messages, request, (message, index) => this.#draftOf(author, message, index));
+  publish(author: string, request: PublishRequest, admission?: Admission): Promise<PublishOutcome> {
+    const draftOf = (message: Draft, index: number): EntryDraft => this.#draftOf(author, message, index);
+    return this.#write(author, request.messages, request, draftOf, admission);
   }
 
   /** Writes a record of the nodes, which is not a message, and waits for other nodes like `publish`. */
@@ -124,9 +126,14 @@ export class Publisher {
     messages: readonly Message[],
     concern: WriteConcern,
     draftOf: (message: Message, index: number) => EntryDraft,
+    admission?: Admission,
   ): Promise<PublishOutcome> {
     const { drafts, claims, earlier, sources } = this.#plan(author, messages, draftOf);
+    const admitted = admission?.admit(drafts);
+    if (admitted !== undefined && 'refused' in admitted)
+      throw namingMessages(admitted.error, admitted.refused, sources);
     const written = this.#submit(drafts, concern);
+    if (admitted !== undefined) written.then(admitted.end, admitted.end);
     this.#claim(claims, written);
     const both = Promise.all([written, this.#awaitEarlier(earlier, concern)]);
     const [settled, repeated] = await this.#withTimeout(concern, both);
@@ -301,6 +308,13 @@ export class Publisher {
 
 const nothingNew: SettledOutcome = { placements: [], heldBy: 1, acknowledged: true, keysSettled: true };
 const nothingRepeated: Repeated = { ...nothingNew, messages: [] };
+
+/** Adds the indexes that refused drafts have in their request to an error, so that the sender can leave them out. */
+function namingMessages(error: GrapevineError, refused: readonly number[], sources: Plan['sources']): GrapevineError {
+  const { code, message, retryAfterSeconds = 1 } = error;
+  const messages = sources.flatMap(({ list, index }, i) => (list === 'drafts' && refused.includes(index) ? [i] : []));
+  return new GrapevineError(code, message, { retryAfterSeconds, extensions: { message: messages[0], messages } });
+}
 
 /** Idempotency keys belong to their authors. */
 function claimOf(author: string, idempotencyKey: string): string {

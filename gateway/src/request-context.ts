@@ -65,6 +65,8 @@ export class RequestContext {
   finished = false;
   /** Status of a call by gRPC, whose HTTP status is always 200. */
   grpcStatus: string | undefined = undefined;
+  /** Whether the upstream's 503 only asks the caller to slow down. */
+  isBackpressure = false;
   /** Code of the error that the gateway itself returned. */
   errorCode: ErrorCode | undefined = undefined;
 

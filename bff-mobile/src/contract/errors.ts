@@ -20,4 +20,10 @@ export const commonErrors: readonly ErrorCode[] = [
 ];
 export const readErrors: readonly ErrorCode[] = ['QUARANTINED', 'NOT_CACHED'];
 export const bodyErrors: readonly ErrorCode[] = ['INVALID_JSON', 'PAYLOAD_TOO_LARGE', 'UNSUPPORTED_MEDIA_TYPE'];
-export const publishErrors: readonly ErrorCode[] = [...bodyErrors, 'DISK_FULL', 'DISK_FAILED', 'OUTCOME_UNKNOWN'];
+export const publishErrors: readonly ErrorCode[] = [
+  ...bodyErrors,
+  'DISK_FULL',
+  'DISK_FAILED',
+  'OUTCOME_UNKNOWN',
+  'QUEUE_FULL',
+];

@@ -1,5 +1,6 @@
 import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
 import type { ClusterClient } from '@grapevine/shared/cluster-client/cluster-client.ts';
+import { refusedMessages } from '@grapevine/shared/cluster-client/refused-messages.ts';
 import { expected } from '@grapevine/shared/contracts/expected.ts';
 import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
 import { hashSchema, originSchema, tokenSchema } from '@grapevine/shared/contracts/identifiers.ts';
@@ -48,6 +49,8 @@ const outboxResultSchema = z.union([
       detail: z.string(),
       /** Whether a retry can succeed. If not, the item must be changed or dropped. */
       retryable: z.boolean(),
+      /** Seconds to wait before a retry. */
+      retryAfter: z.int().optional(),
     }),
   }),
 ]);
@@ -115,8 +118,8 @@ function codeOf(issues: readonly z.core.$ZodIssue[]): ErrorCode {
 }
 
 /**
- * Publishes all valid items in one batch, so that one origin stores them in order. If a node rejects the batch because of one message, that
- * message gets the error, and the others are published again. Throws if the cluster accepts no messages; the client can then retry the whole
+ * Publishes all valid items in one batch, so that one origin stores them in order. If a node rejects the batch because of some messages, these
+ * get the error, and the others are published again. Throws if the cluster accepts no messages; the client can then retry the whole
  * request.
  */
 async function deliver(
@@ -141,26 +144,19 @@ async function deliver(
       token = outcome.token;
       open = [];
     } catch (error) {
-      const rejected = open[rejectedIndexOf(error) ?? -1];
-      if (rejected === undefined) throw error;
-      results[rejected.place] = errorResult(rejected.item.idempotencyKey, error);
-      open = open.filter((slot) => slot !== rejected);
+      const rejected = refusedMessages(error).flatMap((index) => open[index] ?? []);
+      if (rejected.length === 0) throw error;
+      for (const { place, item } of rejected) results[place] = errorResult(item.idempotencyKey, error);
+      open = open.filter((slot) => !rejected.includes(slot));
     }
   }
   return { results: results.filter((result) => result !== undefined), token };
 }
 
-/** Returns the index of the message because of which a node rejected a batch; undefined for other errors. */
-function rejectedIndexOf(error: unknown): number | undefined {
-  if (!(error instanceof GrapevineError)) return undefined;
-  const parsed = z.object({ message: z.int().min(0) }).safeParse(error.extensions);
-  return parsed.success ? parsed.data.message : undefined;
-}
-
 function errorResult(idempotencyKey: string | undefined, error: unknown): Result {
   if (!(error instanceof GrapevineError)) throw error;
   const { title, retryable } = catalogue[error.code];
-  const details = { code: error.code, title, detail: error.message, retryable };
+  const details = { code: error.code, title, detail: error.message, retryable, retryAfter: error.retryAfterSeconds };
   return { idempotencyKey, error: details };
 }
 

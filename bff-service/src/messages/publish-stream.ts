@@ -1,6 +1,7 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
 import { pause } from '@grapevine/shared/cluster-client/pause.ts';
+import { refusedMessages } from '@grapevine/shared/cluster-client/refused-messages.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { catalogue, type ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
 import { GrapevineError, toGrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
@@ -127,6 +128,12 @@ async function store(
       if (passing.has(error.code) && !closing.aborted && clock.monotonicMs() < deadlineMs) {
         await pause(retryMs * (0.5 + random.float()), caller.signal);
         continue;
+      }
+      const full = error.code === 'QUEUE_FULL' ? refusedMessages(error) : [];
+      if (full.length > 0) {
+        const others = publications.filter((_, i) => !full.includes(i));
+        const results = (await store(ports, caller, others)).values();
+        return publications.map((_, i) => (full.includes(i) ? undefined : results.next().value) ?? failed(error));
       }
       // The node rejects all messages of a request because of one. Alone, each gets its own result.
       if (messages.length > 1 && !catalogue[error.code].retryable) {

@@ -25,7 +25,12 @@ export function observeCalls(logger: Logger, clock: Clock, registry: Registry): 
       const code = status === 'aborted' ? 'Canceled' : error === undefined ? 'OK' : Code[error.code];
       seconds.observe({ method, code }, ms / 1_000);
       const { cause } = error ?? {};
-      if (status !== 'aborted' && cause instanceof GrapevineError && cause.status >= 500) {
+      if (
+        status !== 'aborted' &&
+        cause instanceof GrapevineError &&
+        cause.status >= 500 &&
+        cause.code !== 'QUEUE_FULL'
+      ) {
         logger[cause.code === 'INTERNAL' ? 'error' : 'warn']({ err: cause, code: cause.code, requestId }, 'failed');
       }
       return caller?.identity.subject;

@@ -11,6 +11,8 @@ const codes: Partial<Record<ErrorCode, Code>> = {
   SLOW_READER: Code.Aborted,
   DATA_DAMAGED: Code.DataLoss,
   GROUP_IN_USE: Code.FailedPrecondition,
+  // Clients and proxies take `Unavailable` for a failure of the server, and retry at once.
+  QUEUE_FULL: Code.ResourceExhausted,
   TOO_MANY_REVOCATIONS: Code.FailedPrecondition,
 };
 

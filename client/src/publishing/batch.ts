@@ -2,9 +2,10 @@ import { errorFrom, type GrapevineError } from '../client-error.ts';
 import type { Draft } from '../message.ts';
 import type { Api, Call } from '../transport/api.ts';
 import { isTooLarge } from '../transport/json-request.ts';
-import { reasonOf, retryForMs } from '../transport/retry.ts';
+import { pause, reasonOf, retryForMs } from '../transport/retry.ts';
 import { uncompressed } from '../transport/uncompressed.ts';
 import { whenAborted } from '../transport/when-aborted.ts';
+import { FullTopics } from './full-topics.ts';
 import { charactersPerRequest, itemsPerRequest, type Published, resultsIn } from './publishing.ts';
 
 /** One call of `publish`. */
@@ -22,7 +23,10 @@ export class Batch {
   readonly #path: string;
   /** Calls that have not ended, oldest first. */
   readonly #open = new Set<Publish>();
-  /** The request in progress. */
+  readonly #full = new FullTopics();
+  /** After this time, messages do not wait for a full queue any more. */
+  readonly #lastRetryMs = Date.now() + retryForMs;
+  /** The request in progress, or the wait for full queues. */
   #current: { readonly publishes: readonly Publish[]; readonly stop: AbortController } | undefined;
 
   constructor(api: Api, path: string) {
@@ -48,18 +52,23 @@ export class Batch {
   /** Sends one request after another, until all calls have ended. Never rejects. */
   async send(): Promise<void> {
     try {
-      while (this.#open.size > 0) await this.#request(this.#next());
+      while (this.#open.size > 0) {
+        const next = this.#next();
+        await (next.length > 0 ? this.#request(next) : this.#awaitRoom());
+      }
     } catch (error) {
       // It is not about a message, so further requests would fail in the same way.
       for (const publish of this.#open) this.#fail(publish, error);
     }
   }
 
-  /** The oldest calls: as many as one request takes, and at least one. */
+  /** The oldest calls that do not wait for a full queue, as many as one request takes. */
   #next(): Publish[] {
     const next: Publish[] = [];
     let characters = 0;
+    this.#full.review();
     for (const publish of this.#open) {
+      if (this.#full.has(publish.draft.topic)) continue;
       characters += publish.length;
       if (next.length === itemsPerRequest || (next.length > 0 && characters > charactersPerRequest)) break;
       next.push(publish);
@@ -67,7 +76,13 @@ export class Batch {
     return next;
   }
 
-  /** Ends these calls, or throws an error that is not about their messages. Each attempt leaves out the calls that have ended. */
+  async #awaitRoom(): Promise<void> {
+    const stop = new AbortController();
+    this.#current = { publishes: [...this.#open], stop };
+    await pause(this.#full.waitMs ?? 0, stop.signal).catch(() => undefined);
+  }
+
+  /** Ends these calls, or throws an error that is not about their messages. Each attempt leaves out the calls that have ended or wait for a full queue. */
   async #request(publishes: readonly Publish[]): Promise<void> {
     let sent = this.#stillOpen(publishes);
     if (sent.length === 0) return;
@@ -89,7 +104,7 @@ export class Batch {
       if (stop.signal.aborted) return;
       if (isTooLarge(error) && sent.length > 1) return this.#requestHalves(sent);
       if (!isTooLarge(error) && error !== messageError) throw error;
-      for (const publish of sent) this.#fail(publish, error);
+      for (const publish of this.#stillOpen(sent)) this.#fail(publish, error);
     }
   }
 
@@ -103,6 +118,7 @@ export class Batch {
   /** Ends the calls whose messages were stored or refused. If others need a retry or a new token, returns the error of one of them. */
   #finish(sent: readonly Publish[], response: unknown, mayRenew: boolean): GrapevineError | undefined {
     const results = resultsIn(this.#api, response);
+    const full: [Publish, GrapevineError][] = [];
     let unfinished: GrapevineError | undefined;
     for (const [i, publish] of sent.entries()) {
       if (!this.#open.has(publish)) continue;
@@ -114,10 +130,18 @@ export class Batch {
       }
       const error = errorFrom(result?.error, 'The response has no result.');
       if (error.code === 'FORBIDDEN' && mayRenew) unfinished = error;
+      else if (error.code === 'QUEUE_FULL') full.push([publish, error]);
       else if (error.retryable) unfinished ??= error;
       else this.#fail(publish, error);
     }
+    for (const [publish, error] of full) this.#postpone(publish, error);
     return unfinished;
+  }
+
+  /** If the time for retries is over, all calls for the topic fail. A later one would overtake this one otherwise. */
+  #postpone({ draft: { topic } }: Publish, error: GrapevineError): void {
+    if (this.#full.add(topic, error) <= this.#lastRetryMs) return;
+    for (const publish of this.#open) if (publish.draft.topic === topic) this.#fail(publish, error);
   }
 
   /** The request continues as long as another call waits for it. */
@@ -132,6 +156,6 @@ export class Batch {
   }
 
   #stillOpen(publishes: readonly Publish[]): Publish[] {
-    return publishes.filter((publish) => this.#open.has(publish));
+    return publishes.filter((publish) => this.#open.has(publish) && !this.#full.has(publish.draft.topic));
   }
 }

@@ -4,6 +4,7 @@ import type { Subscriptions } from '../reading/subscriptions.ts';
 import type { Api } from '../transport/api.ts';
 import { isTooLarge } from '../transport/json-request.ts';
 import { pause, pauseMs } from '../transport/retry.ts';
+import { FullTopics } from './full-topics.ts';
 import { browserStorage, type OutboxStorage } from './outbox-storage.ts';
 import { charactersPerRequest, itemsPerRequest, publishDrafts } from './publishing.ts';
 
@@ -34,7 +35,7 @@ interface Stored {
 
 /**
  * Messages that were written offline. They are stored first, survive a restart, and are sent in order as soon as the cluster
- * can be reached. Each has an idempotency key, so that sending it again stores nothing twice. Tabs can share an outbox.
+ * can be reached; only a topic whose queue is full lets others pass. Each has an idempotency key, so that sending it again stores nothing twice. Tabs can share an outbox.
  * Each user who signs in at the gateway has their own.
  */
 export class Outbox {
@@ -46,6 +47,11 @@ export class Outbox {
   readonly #closed = new AbortController();
   /** Sends what other tabs left behind when their user comes to this one. */
   readonly #wake = (): void => void this.#send();
+  readonly #full = new FullTopics();
+  /** By key, the topics of the messages that were passed over for a full queue, so that they are not read for each request. */
+  readonly #passed = new Map<string, string>();
+  /** Ends the wait for a full queue. */
+  #waiting: AbortController | undefined;
   #lastPlace = 0;
   #sending: Promise<void> | undefined;
   /** Whether something may have been stored since `#sending` looked for messages. */
@@ -93,12 +99,14 @@ export class Outbox {
   /** Stops sending. What is stored is sent by the next outbox with the same storage. */
   close(): void {
     this.#closed.abort();
+    this.#waiting?.abort();
     globalThis.document?.removeEventListener('visibilitychange', this.#wake);
   }
 
   /** Resolves when nothing waits any more, or the outbox is closed. */
   #send(): Promise<void> {
     this.#isStale = true;
+    this.#waiting?.abort();
     this.#sending ??= this.#sendAll();
     return this.#sending;
   }
@@ -109,12 +117,22 @@ export class Outbox {
       try {
         this.#isStale = false;
         while (await inOneTab(this.#name, () => this.#sendNext())) attempt = 0;
+        if (!this.#isStale && !signal.aborted) await this.#awaitRoom();
       } catch (error) {
         this.#isStale = true;
         await pause(pauseMs(attempt++, error), signal).catch(() => undefined);
       }
     }
     this.#sending = undefined;
+  }
+
+  /** If messages wait for a full queue, resolves when they can be sent again, or others have been stored. */
+  async #awaitRoom(): Promise<void> {
+    const { waitMs } = this.#full;
+    if (waitMs === undefined) return this.#passed.clear();
+    this.#waiting = new AbortController();
+    await pause(waitMs, this.#waiting.signal).catch(() => undefined);
+    this.#isStale = true;
   }
 
   /** Sends the oldest messages in one request. Returns whether there were any. */
@@ -133,7 +151,9 @@ export class Outbox {
     for (const [i, { key, draft }] of stored.entries()) {
       const { id, error } = results[i] ?? {};
       if (id === undefined && error?.retryable !== false) {
-        failure = errorFrom(error, 'The message could not be sent.');
+        const reason = errorFrom(error, 'The message could not be sent.');
+        if (reason.code === 'QUEUE_FULL') this.#full.add(draft.topic, reason);
+        else failure = reason;
         continue;
       }
       if (error !== undefined) await this.#refuse(draft, errorFrom(error, 'The message was refused.'));
@@ -154,16 +174,25 @@ export class Outbox {
     }
   }
 
-  /** The oldest messages, as many as one request takes, and at least one. */
+  /** The oldest messages that do not wait for a full queue, as many as one request takes. */
   async #next(): Promise<readonly Stored[]> {
     const next: Stored[] = [];
     let characters = 0;
-    for (const key of (await this.#keys()).slice(0, itemsPerRequest)) {
+    this.#full.review();
+    for (const key of await this.#keys()) {
+      const topic = this.#passed.get(key);
+      if (topic !== undefined && this.#full.has(topic)) continue;
+      this.#passed.delete(key);
       const text = await this.#storage.getItem(key);
       if (text === null) continue;
+      const draft: Draft = JSON.parse(text);
+      if (this.#full.has(draft.topic)) {
+        this.#passed.set(key, draft.topic);
+        continue;
+      }
       characters += text.length;
       if (next.length > 0 && characters > charactersPerRequest) break;
-      next.push({ key, draft: JSON.parse(text) });
+      if (next.push({ key, draft }) === itemsPerRequest) break;
     }
     return next;
   }

@@ -6,6 +6,7 @@ import { openTracing } from '@grapevine/shared/telemetry/tracing/open-tracing.ts
 import type { Logger } from 'pino';
 import { type NodeHttpOptions, startNodeHttp } from '../api/server.ts';
 import type { ClusterNode } from '../cluster-node.ts';
+import { DepthLimits } from '../queues/driver/depth-limits.ts';
 import { type OpenQueues, openQueues } from '../queues/driver/open-queues.ts';
 import { observeQueues } from '../queues/driver/queue-metrics.ts';
 import { nodeHeadVerifier } from '../replication/crypto/ed25519.ts';
@@ -73,12 +74,20 @@ function startQueues(
   const queues = openQueues({ settings: config.node, node, store, bootEpoch, access, logger });
   if (queues === undefined) return undefined;
   const { driver } = queues;
+  const depthLimits = new DepthLimits({
+    reading: (topic) => (driver.hasStarted ? driver.queues.reading(topic) : []),
+    store: store.log.flushed,
+    clock: systemClock,
+    onError: (error) => logger.warn({ err: error }, 'the unsettled messages of a group were not counted'),
+  });
+  node.admission = depthLimits;
+  node.events.on('committed', (segments) => depthLimits.committed(segments));
   node.events.on('committed', (segments) => driver.committed(segments));
   node.events.on('logReplaced', (origin, adopted) => driver.logReplaced(origin, adopted));
   node.events.on('stepped', () => driver.review());
   opened.defer(() => driver.stop());
   runTask(startup, queues.eraser);
-  observeQueues(metrics, driver, queues.backlogs);
+  observeQueues(metrics, driver, queues.backlogs, depthLimits);
   return queues;
 }
 

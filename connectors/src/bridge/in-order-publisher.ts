@@ -1,4 +1,5 @@
 import { type Grapevine, GrapevineError, type Publication } from '@grapevine/client/connect.ts';
+import { pause } from '@grapevine/shared/cluster-client/pause.ts';
 import type { IncomingConfig } from '@grapevine/shared/config/schema.ts';
 import type { Logger } from 'pino';
 import { deadLetterForms } from './dead-letter.ts';
@@ -10,6 +11,8 @@ const maxRequestItems = 100;
 const maxRequestBytes = 512 * 1024;
 /** Requests at the same time. More of them hide the time that each one takes; a node stores them together. */
 const lanes = 4;
+/** A queue that is full for a few seconds only slows the route down, as it is meant to. */
+const attemptsBeforeWarning = 10;
 /** Reasons for which a whole request can be refused because of one message in it. */
 const causedByContent: readonly string[] = ['PAYLOAD_TOO_LARGE', 'INVALID_ARGUMENT', 'FORBIDDEN'];
 /** Reasons that lie in the configuration, not in the message. */
@@ -59,7 +62,7 @@ export class InOrderPublisher {
     let rejected = 0;
     for (const request of requestsOf(drafts)) {
       const publications = request.map(({ publication }) => publication);
-      const refusals = await this.#refusalsOf(publications, signal);
+      const refusals = await this.#refusalsWhenRoom(publications, signal);
       for (const [i, draft] of request.entries()) {
         const refusal = refusals[i];
         if (refusal === undefined) continue;
@@ -69,6 +72,24 @@ export class InOrderPublisher {
       }
     }
     return rejected;
+  }
+
+  /** Like `#refusalsOf`, but waits while a work queue is full. The other system keeps the later messages meanwhile. */
+  async #refusalsWhenRoom(
+    messages: readonly Publication[],
+    signal: AbortSignal,
+  ): Promise<(GrapevineError | undefined)[]> {
+    for (let attempt = 1; ; attempt++) {
+      try {
+        return await this.#refusalsOf(messages, signal);
+      } catch (error) {
+        if (!(error instanceof GrapevineError && error.code === 'QUEUE_FULL')) throw error;
+        if (attempt === attemptsBeforeWarning)
+          this.#logger.warn({ reason: error.message }, 'messages wait for a full queue');
+        await pause((error.retryAfterSeconds ?? 1) * 1_000, signal);
+        signal.throwIfAborted();
+      }
+    }
   }
 
   /** If subjects choose the topic, one message can name a topic that the bridge is not meant to write. */

@@ -5,6 +5,12 @@ import type { GatewayMetrics } from '../admin/gateway-metrics.ts';
 import type { RequestContext, Step } from '../request-context.ts';
 import { httpStatusOf } from '../rpc/grpc-status.ts';
 
+/** The status by which a request is counted. Alerts take a 5xx for a failure of the servers. */
+function outcomeOf({ grpcStatus, isBackpressure }: RequestContext, status: number): number {
+  if (grpcStatus !== undefined) return httpStatusOf(grpcStatus);
+  return isBackpressure ? 429 : status;
+}
+
 /** Logs and measures each request when it has finished. */
 export function accessLog(logger: Logger, metrics: GatewayMetrics, clock: Clock): Step {
   return (request, response, next) => {
@@ -19,11 +25,7 @@ export function accessLog(logger: Logger, metrics: GatewayMetrics, clock: Clock)
       const status = response.headersSent ? response.statusCode : 499;
       metrics.inFlight--;
       const { grpcStatus } = context;
-      metrics.observe(
-        context,
-        grpcStatus === undefined ? status : httpStatusOf(grpcStatus),
-        latencyMs(context, startedMs) ?? ms,
-      );
+      metrics.observe(context, outcomeOf(context, status), latencyMs(context, startedMs) ?? ms);
       logger.info(
         {
           requestId: context.requestId,

@@ -5,6 +5,7 @@ import { deliverInterim, deliverResponse } from '../upstreams/deliver-response.t
 import { ClientDisconnected } from '../upstreams/failures.ts';
 import type { Forwarder } from '../upstreams/forwarder.ts';
 import { awaitLongPoll } from '../upstreams/long-poll.ts';
+import { isBackpressure } from '../upstreams/partial-failure.ts';
 import { readBody } from '../upstreams/request-body.ts';
 import { chargeCost } from '../upstreams/response-cost.ts';
 
@@ -31,6 +32,7 @@ export function forward(forwarder: Forwarder, clock: Clock): Step {
         ? awaitLongPoll(request, response, forwarding)
         : forwarding.response);
       context.responseStartedMs = clock.monotonicMs();
+      context.isBackpressure = isBackpressure(upstreamResponse);
       const charging = chargeCost(upstreamResponse, context);
       if (charging !== undefined) await charging;
       for (const listener of context.onResponse) listener(upstreamResponse);

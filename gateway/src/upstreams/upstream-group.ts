@@ -5,6 +5,7 @@ import type { Random } from '@grapevine/shared/ports/random.ts';
 import { backoffMs } from '@grapevine/shared/resilience/backoff.ts';
 import type { Exchange } from './exchange.ts';
 import { ClientDisconnected, RequestNotSent } from './failures.ts';
+import { isBackpressure } from './partial-failure.ts';
 import { byPriority, chooseByWeight, type Rank, unranked } from './ranked-choice.ts';
 import { StreamedBody } from './request-body.ts';
 import { RetryBudget } from './retry-budget.ts';
@@ -86,7 +87,7 @@ export class UpstreamGroup {
       let retryTarget: RetryTarget;
       try {
         const response = await this.#attempt(exchange);
-        if (response.status < 500) return response;
+        if (response.status < 500 || isBackpressure(response)) return response;
         retryTarget = this.#retryTarget(exchange, response);
         if (retryTarget === 'none') return response;
         if ('cancel' in response.body) response.body.cancel();

@@ -1,4 +1,3 @@
-import { partialFailureHeader } from '@grapevine/shared/contracts/headers.ts';
 import { guardedLookup } from '@grapevine/shared/http/forbidden-target.ts';
 import { HostWatch } from '@grapevine/shared/http/host-watch.ts';
 import type { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
@@ -23,6 +22,7 @@ import { RequestNotSent } from './failures.ts';
 import { Http2Upstream } from './http2-upstream.ts';
 import type { IdleTimeouts } from './idle-timeouts.ts';
 import { Latency } from './latency.ts';
+import { isPartialFailure } from './partial-failure.ts';
 import { ProxyUpstream } from './proxy-upstream.ts';
 import { instanceId } from './sticky.ts';
 import type { Engine, Upstream } from './upstream.ts';
@@ -248,8 +248,4 @@ export class UpstreamInstance implements AttemptOwner {
     this.#ejection.record(outcome);
     return outcome;
   }
-}
-
-function isPartialFailure({ headers, trailers }: UpstreamResponse): boolean {
-  return (headers[partialFailureHeader] ?? trailers?.[partialFailureHeader]) !== undefined;
 }

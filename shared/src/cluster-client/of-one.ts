@@ -1,4 +1,5 @@
 import { GrapevineError } from '../errors/grapevine-error.ts';
+import { definedOnly } from './defined-only.ts';
 
 /** Removes the index of the message from errors of a publish, for APIs that publish only one message. */
 export async function ofOne<Outcome>(publish: Promise<Outcome>): Promise<Outcome> {
@@ -6,7 +7,11 @@ export async function ofOne<Outcome>(publish: Promise<Outcome>): Promise<Outcome
     return await publish;
   } catch (error) {
     if (!(error instanceof GrapevineError) || !('message' in error.extensions)) throw error;
-    const { message: _index, ...extensions } = error.extensions;
-    throw new GrapevineError(error.code, error.message, { extensions, cause: error });
+    const { message: _index, messages: _indexes, ...extensions } = error.extensions;
+    throw new GrapevineError(error.code, error.message, {
+      ...definedOnly({ retryAfterSeconds: error.retryAfterSeconds }),
+      extensions,
+      cause: error,
+    });
   }
 }

@@ -29,6 +29,8 @@ export const costHeader = 'grapevine-cost';
  * count it, because it would reject all other requests too.
  */
 export const partialFailureHeader = 'grapevine-partial-failure';
+/** Its value if nothing has failed, and only this caller has to slow down. The gateway does not retry the request, and counts it like a 429. */
+export const backpressure = 'backpressure';
 
 /**
  * How the gateway may cache a response. It replaces `Cache-Control` and `Expires`, which then apply only to other caches (RFC 9213).
@@ -41,6 +43,9 @@ export const gatewayCacheHeader = 'grapevine-cache-control';
  * empty if the cursor has no watermarks.
  */
 export const watermarksHeader = 'grapevine-watermarks';
+
+/** Says that a BFF knows the error codes that release 0.2.0 lacks. */
+export const newCodesHeader = 'grapevine-new-codes';
 
 /**
  * Maximum size of the headers that BFFs accept: the gateway accepts 16 KiB from clients and adds up to 12 KiB with the caller's identity.

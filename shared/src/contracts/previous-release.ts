@@ -1,4 +1,4 @@
-import { watermarksHeader } from './headers.ts';
+import { newCodesHeader, watermarksHeader } from './headers.ts';
 import type { OperationName } from './operations.ts';
 
 /**
@@ -13,8 +13,11 @@ export const previousRelease = {
   repeatedScopes: /,"scp":\[[^\]]*\]\}$/,
   /** It fails with status 500 on an identity header that shows it any other scope. */
   scopes: /^(?:messages:(?:read|write|erase)|queues:work|cluster:(?:read|admin))(?::|$)/,
-  /** Sent with every call. While any BFF calls one of its nodes without this header, the node leaves the watermarks out of all cursors. */
-  requiredHeaders: { [watermarksHeader]: '' },
+  /** Sent with every call. While any BFF calls one of its nodes without the first header, the node leaves the watermarks out of all cursors. */
+  requiredHeaders: { [watermarksHeader]: '', [newCodesHeader]: '' },
+  /** Its BFFs take an unknown error code for a failure of the node, so they get `RATE_LIMITED` for `QUEUE_FULL`. */
+  isBff: (headers: Readonly<Record<string, unknown>>): boolean =>
+    headers[newCodesHeader] === undefined && headers[watermarksHeader] !== undefined,
   /** Its owners respond to these with `NOT_FOUND`, which counts as success. Without `abandon`, lost jobs return when their leases end. */
   unknownOperations: new Set<OperationName>(['abandon', 'reportProgress']),
   /** The same, but these fail until the group has another owner. */

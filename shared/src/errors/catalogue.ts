@@ -302,6 +302,13 @@ export const catalogue = {
       'Retry later: the part with the majority of `node.queues.voters` delivers meanwhile, and publishing works everywhere. A change of a group may still take effect.',
     retryable: true,
   },
+  QUEUE_FULL: {
+    status: 503,
+    title: 'A work queue of this topic is full',
+    remedy:
+      'The message was not stored. Retry after the number of seconds in Retry-After; other topics are not affected. Operators: start more workers, or raise `maxDepth` of the group.',
+    retryable: true,
+  },
   INTERNAL_AUTH_FAILED: {
     status: 503,
     title: 'Authentication between two servers of this service failed',

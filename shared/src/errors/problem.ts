@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { partialFailureHeader } from '../contracts/headers.ts';
+import { backpressure, partialFailureHeader } from '../contracts/headers.ts';
 import { catalogue, isErrorCode } from './catalogue.ts';
 import { GrapevineError } from './grapevine-error.ts';
 
@@ -40,6 +40,7 @@ export function errorHeaders({ code, retryAfterSeconds, extensions }: GrapevineE
   const headers: Record<string, string> = {};
   if (retryAfterSeconds !== undefined) headers['retry-after'] = String(retryAfterSeconds);
   if (code === 'NO_QUORUM' || extensions['group'] !== undefined) headers[partialFailureHeader] = '1';
+  if (code === 'QUEUE_FULL') headers[partialFailureHeader] = backpressure;
   return headers;
 }
 

@@ -44,9 +44,9 @@ export function unknownPath({ url = '' }: Pick<IncomingMessage, 'url'>, hint = '
   return new GrapevineError('NOT_FOUND', `There is no resource at ${url.split('?', 1)[0]}.${hint}`);
 }
 
-/** Logs an error unless the client caused it, by its request or by disconnecting. */
+/** Logs an error unless the client caused it, by its request, its rate or by disconnecting. */
 export function logFailure(logger: Logger, request: IncomingMessage, thrown: unknown): void {
   const { status, code } = errorOf(thrown);
-  if (status < 500 || request.socket.destroyed) return;
+  if (status < 500 || code === 'QUEUE_FULL' || request.socket.destroyed) return;
   logger[code === 'INTERNAL' ? 'error' : 'warn']({ err: thrown, code, requestId: requestIdOf(request) }, 'failed');
 }

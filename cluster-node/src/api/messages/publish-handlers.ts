@@ -1,6 +1,8 @@
 import { operations } from '@grapevine/shared/contracts/operations.ts';
+import { previousRelease } from '@grapevine/shared/contracts/previous-release.ts';
 import type { PublishRequest, PublishResponse } from '@grapevine/shared/contracts/publish.ts';
 import type { PublishInBatch } from '@grapevine/shared/contracts/publish-batch.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { type Identity, requireScope } from '@grapevine/shared/identity/identity.ts';
 import { draftAs } from '@grapevine/shared/identity/publish-rules.ts';
 import { traced } from '@grapevine/shared/telemetry/tracing/current-span.ts';
@@ -23,14 +25,29 @@ export function publishHandlers(
     },
     serve: async (identity, [request]) => [await publish(service, identity, request)],
   };
+  const inPreviousBatch: typeof inBatch = {
+    ...inBatch,
+    serve: (...run) => inBatch.serve(...run).catch(throwForPreviousRelease),
+  };
   return {
-    async publish(request, { identity, response }) {
-      const { status, body } = await publish(service, identity, request);
+    async publish(request, { identity, request: { headers }, response }) {
+      const publishing = publish(service, identity, request);
+      const isPrevious = previousRelease.isBff(headers);
+      const { status, body } = await (isPrevious ? publishing.catch(throwForPreviousRelease) : publishing);
       response.statusCode = status;
       return body;
     },
-    publishBatch: async ({ publishes }) => ({ responses: await respondToEach(batches, inBatch, publishes) }),
+    async publishBatch({ publishes }, { request: { headers } }) {
+      const route = previousRelease.isBff(headers) ? inPreviousBatch : inBatch;
+      return { responses: await respondToEach(batches, route, publishes) };
+    },
   };
+}
+
+function throwForPreviousRelease(error: unknown): never {
+  if (!(error instanceof GrapevineError) || error.code !== 'QUEUE_FULL') throw error;
+  const { message, extensions, retryAfterSeconds = 1 } = error;
+  throw new GrapevineError('RATE_LIMITED', message, { extensions, retryAfterSeconds });
 }
 
 async function publish(

@@ -1,6 +1,7 @@
 import type { Registry } from 'prom-client';
 import { scrapedMetrics } from '../../metrics/scraped-metrics.ts';
 import type { BacklogFigures, Backlogs } from './backlog-figures.ts';
+import type { DepthLimits } from './depth-limits.ts';
 import type { QueueDriver } from './queue-driver.ts';
 
 /** Exposes what the groups of this node have done and have to do. Values are read when scraped. */
@@ -8,6 +9,7 @@ export function observeQueues(
   registry: Registry,
   driver: Pick<QueueDriver, 'counts' | 'hasQuorum'>,
   backlogs: Pick<BacklogFigures, 'read'>,
+  depthLimits: Pick<DepthLimits, 'refused'>,
 ): void {
   const { counts } = driver;
   const { counter, gauge } = scrapedMetrics(registry);
@@ -24,6 +26,11 @@ export function observeQueues(
     'grapevine_queue_late_settlements_total',
     'Settlements by workers that no longer had the message.',
     () => counts.late,
+  );
+  counter(
+    'grapevine_queue_refused_messages_total',
+    'Messages that this node refused with QUEUE_FULL, because a group had reached its maxDepth. Retries count too.',
+    () => depthLimits.refused,
   );
   gauge(
     'grapevine_queue_quorum',
@@ -44,7 +51,7 @@ export function observeQueues(
   );
   backlog(
     'grapevine_queue_oldest_ready_seconds',
-    'How long a message of these groups has been waiting for a worker, at most. Paused groups do not count, and old messages of one that is new, replayed or has changed its node only from their turn on.',
+    'How long a message of these groups has been waiting for a worker, at most. Paused groups and those at their rate limit do not count, and old messages of one that is new, replayed or has changed its node only from their turn on.',
     ({ oldestReadyMs }) => oldestReadyMs / 1_000,
   );
 }

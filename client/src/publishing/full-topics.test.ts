@@ -1,0 +1,84 @@
+import assert from 'node:assert/strict';
+import { beforeEach, describe, test } from 'node:test';
+import { setImmediate as turn } from 'node:timers/promises';
+import { connect } from '../connect.ts';
+
+/** A client whose server refuses messages to the topic `full` while it has no `room`. */
+function setUp() {
+  const server = { room: 0, stored: [], refusedAtMs: new Set(), connection: [] };
+  const fetch = async (_url, { body }) => {
+    const results = JSON.parse(body).items.map(({ topic, body }) => {
+      if (topic === 'full' && server.room <= 0) {
+        server.refusedAtMs.add(Date.now());
+        return { error: { code: 'QUEUE_FULL', detail: 'Full.', retryable: true, retryAfter: 5 } };
+      }
+      if (topic === 'full') server.room--;
+      server.stored.push(body);
+      return { id: body };
+    });
+    return Response.json({ results });
+  };
+  const onConnection = (error) => server.connection.push(error);
+  return { server, client: connect({ url: 'http://gateway.invalid', token: 'token', fetch, onConnection }) };
+}
+
+function memoryStorage() {
+  const items = new Map();
+  return {
+    getItem: async (key) => items.get(key) ?? null,
+    setItem: async (key, value) => void items.set(key, value),
+    removeItem: async (key) => void items.delete(key),
+    getAllKeys: async () => [...items.keys()],
+  };
+}
+
+const numbers = (count) => Array.from({ length: count }, (_, i) => `${i}`);
+
+/** Lets mocked time pass in steps until a condition holds. */
+async function until(context, stepMs, isMet) {
+  for (let turns = 0; !(await isMet()); turns++) {
+    assert.ok(turns < 100_000, 'the condition is never met');
+    context.mock.timers.tick(stepMs);
+    await turn();
+  }
+}
+
+describe('a topic whose queue is full', () => {
+  beforeEach((context) => context.mock.timers.enable({ apis: ['setTimeout', 'Date'] }));
+
+  for (const way of ['publish', 'outbox']) {
+    test(`waits for Retry-After and keeps its order, while ${way} sends other topics`, async (context) => {
+      const { server, client } = setUp();
+      const sender = way === 'outbox' ? client.outbox({ storage: memoryStorage() }) : client;
+      const calls = [...numbers(250).map((body) => sender.publish('full', body)), sender.publish('other', 'first')];
+      await until(context, 0, () => server.stored.length === 1);
+      calls.push(sender.publish('other', 'second'));
+      await until(context, 1, () => server.stored.length === 2);
+      server.room = 120;
+      await until(context, 50, () => server.stored.length > 2);
+      assert.ok(Date.now() >= Math.min(...server.refusedAtMs) + 5_000);
+      await until(context, 0, () => server.refusedAtMs.size === 2);
+      server.room = 130;
+      await until(context, 50, () => server.stored.length === 252);
+      await Promise.all(calls);
+      assert.deepEqual(server.stored, ['first', 'second', ...numbers(250)]);
+      assert.deepEqual(server.connection.filter(Boolean), [], 'the client is not offline');
+      await client.close();
+    });
+  }
+
+  test('fails a publish in the end, and one that is aborted immediately', async (context) => {
+    const { server, client } = setUp();
+    const stop = new AbortController();
+    const errors = [];
+    for (const options of [{ signal: stop.signal }, {}])
+      client.publish('full', 'job', options).catch((error) => errors.push(error));
+    await until(context, 0, () => server.refusedAtMs.size === 1);
+    stop.abort();
+    await until(context, 0, () => errors.length === 1);
+    await until(context, 250, () => errors.length === 2);
+    const [{ name }, { code, retryAfterSeconds }] = errors;
+    assert.deepEqual([name, code, retryAfterSeconds], ['AbortError', 'QUEUE_FULL', 5]);
+    assert.ok(server.refusedAtMs.size > 2);
+  });
+});

@@ -1,0 +1,101 @@
+import { groupHeader, isDeadLetterTopic, jobAuthorHeader } from '@grapevine/shared/contracts/queue-headers.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import type { Admission, Admitted } from '../../admission.ts';
+import type { EntryDraft } from '../../replication/core/entry-draft.ts';
+import type { GroupState } from '../core/group-state.ts';
+import { isSkippedBy } from '../core/job-filter.ts';
+import { DepthEstimate, type DepthEstimateParts } from './depth-estimate.ts';
+
+export interface DepthLimitsParts extends DepthEstimateParts {
+  /** The groups that read a topic. */
+  readonly reading: (topic: string) => Iterable<GroupState>;
+}
+
+type Message = Pick<EntryDraft, 'topic' | 'key' | 'author' | 'headers'>;
+
+/** A refusal costs little, and a queue whose workers are fast should not run empty meanwhile. */
+const retryAfterSeconds = 1;
+
+/** Refuses new messages for groups that have `maxDepth` unsettled ones. Each node decides by what it has on its disk, without asking others. */
+export class DepthLimits implements Admission {
+  /** Messages that were refused since this node started. */
+  refused = 0;
+  readonly #parts: DepthLimitsParts;
+  /** Only for groups with a limit, to whose topics this node has got a publish. */
+  readonly #estimates = new Map<GroupState, DepthEstimate>();
+
+  constructor(parts: DepthLimitsParts) {
+    this.#parts = parts;
+  }
+
+  prepare(messages: readonly Pick<Message, 'topic'>[]): Promise<unknown> | undefined {
+    let counts: Set<Promise<void>> | undefined;
+    for (const { topic } of messages) {
+      for (const group of this.#parts.reading(topic)) {
+        const count = this.#estimateOf(group)?.refresh(messages.length);
+        if (count !== undefined) counts = (counts ?? new Set()).add(count);
+      }
+    }
+    return counts && Promise.all(counts);
+  }
+
+  admit(drafts: readonly Message[]): Admitted | undefined {
+    if (this.#estimates.size === 0) return undefined;
+    const taken: DepthEstimate[] = [];
+    const refused: number[] = [];
+    for (const [i, draft] of drafts.entries()) {
+      const estimates = isExempt(draft) ? [] : this.#estimatesFor(draft);
+      if (estimates.some(({ room }) => room <= 0)) refused.push(i);
+      else {
+        for (const estimate of estimates) estimate.writing++;
+        taken.push(...estimates);
+      }
+    }
+    const end = (): void => {
+      for (const estimate of taken) estimate.writing--;
+    };
+    if (refused.length === 0) return { end };
+    end();
+    this.refused += refused.length;
+    const topics = [...new Set(refused.map((i) => drafts[i]?.topic))];
+    const found = topics.length === 1 ? `The topic ${topics[0]} has` : `${topics.length} topics of these messages have`;
+    const message = `${found} as many unfinished jobs as a group allows (maxDepth).`;
+    return { refused, error: new GrapevineError('QUEUE_FULL', message, { retryAfterSeconds }) };
+  }
+
+  /** Call this with the segments of every commit. */
+  committed(segments: readonly { readonly entries: readonly (Message | undefined)[] }[]): void {
+    if (this.#estimates.size === 0) return;
+    for (const { entries } of segments) {
+      for (const entry of entries) {
+        if (entry !== undefined) for (const estimate of this.#estimatesFor(entry)) estimate.arrived();
+      }
+    }
+  }
+
+  /** Those of the groups with a limit for which a message is a job. */
+  #estimatesFor(message: Message): DepthEstimate[] {
+    const estimates: DepthEstimate[] = [];
+    for (const state of this.#parts.reading(message.topic)) {
+      const estimate = this.#estimates.get(state);
+      if (estimate !== undefined && isJobOf(state, message)) estimates.push(estimate);
+    }
+    return estimates;
+  }
+
+  #estimateOf(state: GroupState): DepthEstimate | undefined {
+    if (state.rules.maxDepth !== undefined)
+      return this.#estimates.getOrInsertComputed(state, () => new DepthEstimate(state, this.#parts));
+    this.#estimates.delete(state);
+    return undefined;
+  }
+}
+
+function isJobOf({ group, rules }: GroupState, message: Message): boolean {
+  return (message.headers[groupHeader] ?? group) === group && !isSkippedBy(rules.filter, message);
+}
+
+/** Dead letters, and those that an operator repeats, were accepted once already. */
+function isExempt({ topic, headers }: Message): boolean {
+  return isDeadLetterTopic(topic) || headers[jobAuthorHeader] !== undefined;
+}

@@ -1,0 +1,117 @@
+/** The rate limit and the depth limit of groups, through every API of a cluster with three nodes. */
+import assert from 'node:assert/strict';
+import { Readable } from 'node:stream';
+import { after, before, test } from 'node:test';
+import { Code, createClient } from '@connectrpc/connect';
+import { createGrpcTransport, Http2SessionManager } from '@connectrpc/connect-node';
+import { Messages } from '@grapevine/bff-service/generated/grapevine/v1/messages_pb.ts';
+import { connect, type Grapevine, JobRejected } from '@grapevine/client/connect.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { until } from '../../fixtures/until.ts';
+import { errorOf, request } from '../clients.ts';
+import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
+
+const resources = new AsyncDisposableStack();
+after(() => resources.disposeAsync());
+let cluster: Cluster;
+let client: Grapevine;
+
+before(async () => {
+  const { path: dataDir } = resources.use(await temporaryFolder());
+  cluster = resources.adopt(await startCluster({ dataDir, nodes: 3, single: true }), stopCluster);
+  client = resources.adopt(connect({ url: cluster.gateway, token: cluster.tokens.operator }), (one) => one.close());
+});
+
+const call = (path, json, options = {}) =>
+  request(cluster.gateway + path, { token: cluster.tokens.operator, json, ...options });
+const publish = (topic, headers = {}) => call(`/mobile/v1/topics/${topic}/messages`, { body: 'job' }, { headers });
+const codesOf = async (messages) =>
+  (await client.publishAll(messages, { acks: 3 })).map(({ error }) => error?.code ?? 'ok');
+
+/** Defines a group, and waits until every node knows that. */
+async function define(group, settings) {
+  await client.queue(group).define(settings);
+  const hasEqualRoots = async () => {
+    const { body } = await call('/web/graphql', { query: '{ cluster { consistency { verdict } } }' });
+    return body.data.cluster.consistency.verdict === 'equal';
+  };
+  await until('the nodes agree', hasEqualRoots);
+}
+
+async function fill(group) {
+  await define(group, { maxDepth: 1 });
+  await client.publish(group, 'first', { acks: 3, idempotencyKey: `${group}-first` });
+}
+
+test('workers share the rate limit of their group, which every API shows and ends', async () => {
+  const rateLimit = { jobs: 2, perMs: 3_600_000 };
+  const query =
+    'mutation($r: RateLimitInput) { defineQueueGroup(name: "mails", rateLimit: $r) { rateLimit { jobs perMs } } }';
+  const defined = await call('/web/graphql', { query, variables: { r: rateLimit } });
+  assert.deepEqual(defined.body.data.defineQueueGroup, { rateLimit });
+  await codesOf(['a', 'b', 'c'].map((body) => ({ topic: 'mails', body })));
+  const lease = async () => (await call('/grapevine.v1.Queues/Lease', { group: 'mails', count: 9 })).body.jobs.length;
+  assert.deepEqual([await lease(), await lease()], [2, 0]);
+  const { body } = await call('/mobile/v1/queues/mails');
+  assert.deepEqual([body.rateLimit, body.unsettled[2].why], [rateLimit, 'rate-limit']);
+  assert.deepEqual((await client.queue('mails').inspect()).rateLimit, rateLimit);
+  await client.queue('mails').define({ rateLimit: null });
+  assert.equal(await lease(), 1);
+});
+
+test('a full group refuses only its own new jobs, each by itself', async () => {
+  await define('eu', { topics: ['orders'], filter: { key: 'eu' }, maxDepth: 2 });
+  const order = (idempotencyKey, more) => ({ topic: 'orders', body: 'x', key: 'eu', idempotencyKey, ...more });
+  assert.deepEqual(await codesOf([order('a'), order('b'), order('c')]), ['ok', 'ok', 'QUEUE_FULL']);
+  const others = [{ key: 'us' }, { topic: 'news' }, { headers: { 'grapevine-group': 'audit' } }];
+  assert.deepEqual(await codesOf([order('d'), order('a'), ...others.map((more, i) => order(`other-${i}`, more))]), [
+    'QUEUE_FULL',
+    ...Array(4).fill('ok'),
+  ]);
+  await define('eu', { maxDepth: null });
+  assert.deepEqual(await codesOf([order('d')]), ['ok']);
+});
+
+test('REST and GraphQL say when to retry, and the gateway counts no failure', async () => {
+  await fill('rest');
+  for (let i = 0; i < 40; i++) {
+    const response = await publish('rest', i % 2 === 0 ? {} : { 'idempotency-key': `rest-${i}` });
+    assert.deepEqual([response.status, errorOf(response).code], [503, 'QUEUE_FULL']);
+    assert.equal(response.headers.get('retry-after'), '1');
+  }
+  assert.equal((await publish('rest', { 'idempotency-key': 'rest-first' })).status, 201);
+  assert.equal((await publish('news')).status, 201);
+  const query = 'mutation { publish(input: { topic: "rest", body: "job" }) { heldBy } }';
+  const { extensions } = (await call('/web/graphql', { query })).body.errors[0];
+  assert.deepEqual(extensions, { code: 'QUEUE_FULL', retryable: true, retryAfter: 1 });
+  const metrics = await (await fetch(`${cluster.admin}/metrics`)).text();
+  assert.match(metrics, /request_seconds_count\{[^}]*route="mobile[^}]*status="4xx"[^}]*\} 40\n/);
+  assert.doesNotMatch(metrics, /route="mobile[^}]*status="5xx"/);
+});
+
+test('gRPC reports an exhausted resource, in a stream for each message', async () => {
+  await fill('rpc');
+  using stack = new DisposableStack();
+  const sessionManager = stack.adopt(new Http2SessionManager(cluster.gateway), (one) => one.abort());
+  const messages = createClient(Messages, createGrpcTransport({ baseUrl: cluster.gateway, sessionManager }));
+  const options = { headers: { authorization: `Bearer ${cluster.tokens.operator}` } };
+  const to = (topic) => ({ message: { topic, body: 'job' } });
+  await assert.rejects(messages.publish(to('rpc'), options), { code: Code.ResourceExhausted });
+  const requests = Readable.from(['news', 'rpc', 'news', 'rpc', 'news'].map(to));
+  const results = await Array.fromAsync(messages.publishStream(requests, options), ({ result }) => result.value.code);
+  assert.deepEqual(results, [undefined, 'QUEUE_FULL', undefined, 'QUEUE_FULL', undefined]);
+});
+
+test('the library publishes once a worker has made room, and dead letters return to a full group', async () => {
+  await fill('slow');
+  assert.equal((await publish('slow')).status, 503);
+  const waiting = client.publish('slow', 'second', { acks: 3 });
+  const stop = new AbortController();
+  const reject = () => {
+    stop.abort();
+    throw new JobRejected('no');
+  };
+  await client.queue('slow').work(reject, { signal: stop.signal });
+  await waiting;
+  assert.equal((await call('/mobile/v1/queues/slow/redrive', undefined, { method: 'POST' })).body.redriven, 1);
+});
