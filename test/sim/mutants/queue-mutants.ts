@@ -142,6 +142,37 @@ export const queueMutants: readonly Mutant[] = [
     '    this.#ports.write(records, deadLetters, (confirmation, then) => {\n',
     '    for (const { message, failure } of retried.splice(0)) this.#retry(message, failure, now);\n    this.#ports.write(records, deadLetters, (confirmation, then) => {\n',
   ),
+  mutant('settles a job without its result', 'new-results.ts', 'position.keepsResult === true || ', ''),
+  mutant(
+    'shows a result of an earlier owner that a majority may lack',
+    'job-states.ts',
+    'latest?.token.epoch === ports.epoch',
+    'latest !== undefined',
+  ),
+  mutant(
+    'shows a result before a majority has it',
+    'job-states.ts',
+    'for (const result of results) this.#unconfirmed.set(result, readers);',
+    '',
+  ),
+  mutant('writes the result of an erased job', 'new-results.ts', 'if (!ports.results.isErased(job)) ', ''),
+  mutant(
+    'shows the result of an erased job',
+    'job-states.ts',
+    "if (ports.results.isErased(job)) return { state: 'erased' };",
+    '',
+  ),
+  {
+    name: 'leaves the result of an erased job on the disk',
+    patches: [
+      {
+        file: 'cluster-node/src/storage/retention/eraser.ts',
+        find: 'for (const result of resultPlaces(batch, id)) add(result, isNew);',
+        replace: '',
+      },
+    ],
+    caughtBy: { test: 'cluster-node/src/storage/retention/erased-results.test.ts' },
+  },
   {
     name: 'runs a replaced job again once its replacement is erased',
     patches: [

@@ -17,6 +17,9 @@ export const promises = {
   Q9: 'a message is not delivered while its extended lease lasts, whatever is replayed',
   Q10: 'a message that the filter of its group skips is never delivered',
   Q11: 'no period has more deliveries than the rate limit of the group allows, whichever nodes make them',
+  Q12: 'a settled job that asked for a result has one',
+  Q13: 'all readers get the same result of a job',
+  Q14: 'a node that has erased a job neither writes nor shows a result of it',
 } as const;
 
 export class BrokenPromise extends Error {
@@ -33,6 +36,8 @@ interface Tracked {
   readonly place: Place;
   attempt: number;
   settledMs: number | undefined;
+  /** It need not be delivered or settled any more. */
+  isErased?: boolean;
 }
 
 /** Checks deliveries and responses as they happen, with knowledge that no node has. */
@@ -101,6 +106,11 @@ export class QueueChecker {
     this.counts.settled++;
   }
 
+  erased(place: Place): void {
+    const tracked = this.#tracked.get(nameOf(place));
+    if (tracked !== undefined) tracked.isErased = true;
+  }
+
   /** Messages of a topic that are on some disk and that some node considers unsettled. */
   unsettled(group: string, topics: readonly string[]): number {
     return this.#present(topics).filter(({ place }) =>
@@ -126,8 +136,10 @@ export class QueueChecker {
 
   #present(topics: readonly string[]): Tracked[] {
     return [...this.#tracked.values()].filter(
-      ({ message, place }) =>
-        topics.includes(message.topic) && this.#nodes.some(({ disk }) => disk.size(place.origin) > place.seq),
+      ({ message, place, isErased }) =>
+        isErased !== true &&
+        topics.includes(message.topic) &&
+        this.#nodes.some(({ disk }) => disk.size(place.origin) > place.seq),
     );
   }
 

@@ -1,4 +1,5 @@
 import type { QueueEffect, QueueEvent } from '@grapevine/cluster-node/queues/core/events.ts';
+import type { JobResult } from '@grapevine/cluster-node/queues/core/job-result.ts';
 import {
   entryOf,
   QueueDisk,
@@ -26,7 +27,7 @@ export interface QueueEnvironment {
   /** Called with the response to a worker's request. */
   respond(node: QueueNode, effect: QueueEffect): void;
   /** Called with the records that a node is about to write. */
-  wrote(node: QueueNode, records: readonly QueueRecord[]): void;
+  wrote(node: QueueNode, records: readonly (QueueRecord | JobResult)[]): void;
   names(): readonly string[];
   isLeaving(name: string): boolean;
   /** Called with every message that a node publishes itself. */
@@ -216,10 +217,7 @@ export class QueueNode {
 
   #carryOut(effect: QueueEffect): void {
     if (effect.type === 'write') {
-      this.#world.wrote(
-        this,
-        effect.records.filter((record) => record.kind !== 'result'),
-      );
+      this.#world.wrote(this, effect.records);
       const copies = effect.deadLetters.map(({ group, origin, seq }): SimEntry => {
         const [source] = this.disk.from(origin, seq, 1);
         const id = source?.kind === 'message' ? source.id : -1;

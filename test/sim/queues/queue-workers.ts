@@ -67,6 +67,11 @@ export class QueueWorkers {
     this.#request(group, node, change, () => {});
   }
 
+  /** Sends a request once. `respond` gets undefined if the node stays silent. */
+  ask(group: SimGroup, node: QueueNode, request: Request, respond: (effect: QueueEffect | undefined) => void): void {
+    this.#request(group, node, request, respond);
+  }
+
   work(group: SimGroup, node = this.#anyNode()): void {
     const count = 1 + this.#random.below(4);
     this.#request(group, node, { type: 'lease', count, timeoutMs: pollMs }, (response) => {
@@ -123,7 +128,11 @@ export class QueueWorkers {
 
   #finish(group: SimGroup, node: QueueNode, delivery: Delivery, outcome: Outcome, attempts = 20): void {
     this.#stopped(group, delivery);
-    const settlements: Settlement[] = [{ receipt: delivery, outcome }];
+    // Each run of a job returns something else.
+    const result = JSON.stringify(delivery.token);
+    const settlements: Settlement[] = [
+      { receipt: delivery, outcome: outcome.kind === 'done' ? { ...outcome, result } : outcome },
+    ];
     this.#request(group, node, { type: 'settle', settlements }, (response) => {
       if (response?.type !== 'settled' && attempts > 0) {
         const next = this.#nextNode(node, response);

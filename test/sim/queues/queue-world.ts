@@ -1,4 +1,5 @@
 import type { QueueEffect } from '@grapevine/cluster-node/queues/core/events.ts';
+import type { JobResult } from '@grapevine/cluster-node/queues/core/job-result.ts';
 import type { SimMessage } from '@grapevine/cluster-node/queues/core/queue-disk.fixture.ts';
 import type { QueueRecord } from '@grapevine/cluster-node/queues/core/records.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
@@ -8,6 +9,7 @@ import type { ChangeChecker } from './change-checker.ts';
 import { QueueChecker } from './queue-checker.ts';
 import { type QueueEnvironment, QueueNode } from './queue-node.ts';
 import { QueueWorkers } from './queue-workers.ts';
+import { ResultChecker } from './result-checker.ts';
 
 /** Real datagrams are encoded elsewhere; only their number matters here. */
 const noBytes = new Uint8Array(0);
@@ -22,6 +24,7 @@ export class QueueWorld implements QueueEnvironment {
   readonly checker: QueueChecker;
   /** By name, for the groups that an operator changes. `checker` checks the others. */
   readonly changeCheckers = new Map<string, ChangeChecker>();
+  readonly results: ResultChecker;
   readonly workers: QueueWorkers;
   /** Called with each record that a node is about to write. */
   readonly onRecord = new Set<(node: QueueNode, record: QueueRecord) => void>();
@@ -36,6 +39,7 @@ export class QueueWorld implements QueueEnvironment {
     this.voters = Array.from({ length: voters }, (_, i) => `node-${i + 1}`);
     this.nodes = Array.from({ length: nodes }, (_, index) => new QueueNode(index, this, this.random));
     this.checker = new QueueChecker(this.nodes, () => this.#nowMs);
+    this.results = new ResultChecker(this.nodes);
     this.workers = new QueueWorkers(this, this.random);
   }
 
@@ -67,12 +71,16 @@ export class QueueWorld implements QueueEnvironment {
     this.workers.respond(node, effect);
   }
 
-  wrote(node: QueueNode, records: readonly QueueRecord[]): void {
-    for (const record of records) for (const listener of this.onRecord) listener(node, record);
+  wrote(node: QueueNode, records: readonly (QueueRecord | JobResult)[]): void {
+    for (const record of records) {
+      if (record.kind === 'result') this.results.wrote(node, record);
+      else for (const listener of this.onRecord) listener(node, record);
+    }
   }
 
   published(message: SimMessage, origin: string, seq: number): void {
     this.checker.published(message, { origin, seq });
+    this.results.published(message, { origin, seq });
   }
 
   /** Runs everything that happens until a time. */

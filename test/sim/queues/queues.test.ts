@@ -10,7 +10,7 @@ describe('work queues under faults', () => {
     it(`keep their promises with seed ${seed}`, () => {
       const { world, error } = runQueues(seed);
       assert.equal(error, undefined);
-      assert.ok(world.checker.counts.settled > 50);
+      assert.ok(world.checker.counts.settled > 50 && world.results.counts.shown > 50);
     });
   }
 });

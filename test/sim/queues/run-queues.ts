@@ -5,6 +5,7 @@ import { calm, disturb } from './queue-faults.ts';
 import { changeOften, loseOwnersOften, redefinedGroup, replayedGroup } from './queue-operator.ts';
 import type { SimGroup } from './queue-workers.ts';
 import { QueueWorld } from './queue-world.ts';
+import { eraseOften, readOften } from './result-readers.ts';
 
 export interface QueueRun {
   readonly world: QueueWorld;
@@ -45,6 +46,9 @@ export function runQueues(seed: number, prepare?: (world: QueueWorld) => void): 
       if (group.isOrdered || group.filter !== undefined || group.rateLimit !== undefined)
         world.workers.define(group, start);
       else start();
+      readOften(world, group);
+      // The order of keys would depend on which nodes know of an erasure.
+      if (!group.isOrdered) eraseOften(world, group);
     }
     const hasOperator = seed % 4 === 0;
     if (hasOperator) for (const group of [replayedGroup, redefinedGroup]) operate(world, group);
@@ -57,6 +61,7 @@ export function runQueues(seed: number, prepare?: (world: QueueWorld) => void): 
     for (const group of groups) {
       world.checker.requireAgreement(group.name);
       world.checker.requireDelivery(group);
+      world.results.requireResults(group);
     }
   } catch (error) {
     return { world, error };
@@ -92,7 +97,10 @@ function publishOften(world: QueueWorld, topics: readonly string[], id: number):
       const key = random.below(3) === 0 ? undefined : `key-${random.below(4)}`;
       const priority = random.below(3) as Priority;
       const author = id % 4 === 0 ? 'bob' : 'ada';
-      node.publish({ id, topic, key, author, priority }, random.below(6) === 0 ? random.below(3_000) : 0);
+      node.publish(
+        { id, topic, key, author, priority, keepsResult: id % 3 !== 0 },
+        random.below(6) === 0 ? random.below(3_000) : 0,
+      );
     }
     publishOften(world, topics, id + 1);
   });
