@@ -2,8 +2,9 @@
 /**
  * Makes this folder ready to run: `node bin/setup.js` brings node_modules in line with package-lock.json and builds the
  * console when its sources have changed, `--tests` also finds or installs the programs of the system that tests use,
- * `--bench` those of the benchmarks too, and `--package` builds what `npm pack` packs. Plain JavaScript without
- * dependencies, because it runs before anything is installed, on whatever Node the machine has.
+ * `--long` those that only the long tests use, `--bench` those of the benchmarks, and `--package` builds what `npm pack`
+ * packs. Plain JavaScript without dependencies, because it runs before anything is installed, on whatever Node the
+ * machine has.
  */
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -37,7 +38,8 @@ const consoleSources = [consoleFolder, join(root, 'client/src'), join(root, 'sha
 
 /**
  * System programs that tests and benchmarks need. `debian` is the package that contains them, or several. With `file`, only this
- * file is extracted, because installing the package would start a server.
+ * file is extracted, because installing the package would start a server. `conda` is the package of conda-forge for a program
+ * that Debian lacks.
  */
 const systemPrograms = [
   { programs: ['openssl'], debian: 'openssl', use: 'the TLS tests', flags: ['--tests'] },
@@ -90,9 +92,10 @@ const systemPrograms = [
   },
   { programs: ['wrk'], debian: 'wrk', use: 'the gateway benchmark', flags: ['--bench'] },
   { programs: ['h2load'], debian: 'nghttp2-client', use: 'the gateway benchmark', flags: ['--bench'] },
+  { programs: ['weed'], conda: 'seaweedfs=4.18', use: 'the tests of the archive on S3', flags: ['--long'] },
 ];
 
-/** How much output of npm and apt-get is kept to show when they fail. */
+/** How much output of package managers is kept to show when they fail. */
 const maxOutputBytes = 16 * 1024 * 1024;
 const shownLines = 25;
 /** How long to wait for another run of apt-get, such as an automatic upgrade, and between two tries. */
@@ -252,8 +255,34 @@ function installSystemPrograms() {
   const isInstalled = ({ programs, file }) =>
     programs.some(isOnPath) || (file?.endsWith('.so') === true && existsSync(`/${file}`));
   const missing = wanted.filter((entry) => !isInstalled(entry));
+  installFromDebian(missing.filter((entry) => entry.debian !== undefined));
+  for (const entry of missing) if (entry.conda !== undefined) installFromCondaForge(entry);
+}
+
+function nameOf({ programs, use }) {
+  return `${programs[0]} (for ${use})`;
+}
+
+/** Installs a package below node_modules, which needs no root, and links its program to a folder that npm scripts search. */
+function installFromCondaForge(entry) {
+  const [program] = entry.programs;
+  const remedy = `Put ${program} on PATH. It is in the package ${entry.conda} of conda-forge, which this set-up installs if micromamba is on PATH.`;
+  if (!isOnPath('micromamba')) fail(`this needs ${nameOf(entry)}, not found on PATH.`, remedy);
+  process.stderr.write(`Installing ${nameOf(entry)} … `);
+  const folder = join(root, 'node_modules/.conda', program);
+  const link = join(root, 'node_modules/.bin', program);
+  // Left by an installation that was interrupted.
+  for (const path of [folder, link]) rmSync(path, { recursive: true, force: true });
+  const args = ['create', '-y', '-p', folder, '-c', 'conda-forge', entry.conda];
+  const result = spawnSync('micromamba', args, { encoding: 'utf8', maxBuffer: maxOutputBytes });
+  if (result.status !== 0) fail(`micromamba ${args.join(' ')} failed.\n${lastLines(result)}`, remedy);
+  symlinkSync(relative(dirname(link), join(folder, 'bin', program)), link);
+  process.stderr.write('done.\n');
+}
+
+function installFromDebian(missing) {
   if (missing.length === 0) return;
-  const names = missing.map((entry) => `${entry.programs[0]} (for ${entry.use})`).join(', ');
+  const names = missing.map(nameOf).join(', ');
   const command = `apt-get update && apt-get install -y ${missing.map((entry) => entry.debian).join(' ')}`;
   if (process.getuid?.() !== 0 || !isOnPath('apt-get')) {
     fail(`this needs ${names}, not found on PATH.`, `On Debian: sudo sh -c '${command}'`);

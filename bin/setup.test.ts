@@ -141,6 +141,27 @@ echo "$DEBIAN_FRONTEND $@" >> ${join(installed.path, 'calls')}; [ "$1" != downlo
   }
 });
 
+test('installs the S3 server of the long tests with micromamba, or says what is missing', async () => {
+  /** What the long tests need of Debian. */
+  const present = { npm: workingNpm };
+  await using named = await temporaryFolder();
+  const missing = (await projectWith(named.path, present))('setup.js', '--long');
+  assert.equal(missing.code, 1);
+  assert.match(missing.output, /this needs weed \(for .*\), not found on PATH\.\n.*seaweedfs=4\.18.*micromamba/);
+
+  await using folder = await temporaryFolder();
+  const micromamba = `test -e online || { echo "no connection"; exit 1; }; echo "$@" >> created; ${program('$4/bin/weed')}`;
+  const run = await projectWith(folder.path, { ...present, micromamba });
+  assert.match(run('setup.js', '--long').output, /micromamba create .* failed\.\nno connection\nPut weed on PATH/);
+  await writeFile(join(folder.path, 'online'), '');
+  assert.equal(run('setup.js', '--long').code, 0);
+  assert.deepEqual(run('setup.js', '--long'), { code: 0, output: '' });
+  assert.match(
+    await readFile(join(folder.path, 'created'), 'utf8'),
+    /^create -y -p \S+ -c conda-forge seaweedfs=4\.18\n$/,
+  );
+});
+
 test('builds the console when its sources have changed, but not for changed tests', async () => {
   await using folder = await temporaryFolder();
   const vite = 'mkdir -p dist && echo page > dist/index.html && echo built >> ../../builds';
