@@ -12,6 +12,7 @@ import { addForget } from './commands/forget.ts';
 import { addFsck } from './commands/fsck.ts';
 import { addInit } from './commands/init.ts';
 import { addMessages } from './commands/messages.ts';
+import { addMoveArchive } from './commands/move-archive.ts';
 import { addPublish } from './commands/publish.ts';
 import { addQueue } from './commands/queue/queue.ts';
 import { addRepair } from './commands/repair.ts';
@@ -101,6 +102,7 @@ Examples:
   addFsck(program, context, setExitCode);
   addRepair(program, context, setExitCode);
   addForget(program, context);
+  addMoveArchive(program, context, setExitCode);
   addConfig(program, context, setExitCode);
   program.commandsGroup('Shell:');
   addCompletion(program, context);

@@ -35,3 +35,8 @@ export function compileCacheOf(root: string): string {
 export function checkerOf(root: string): string {
   return programOf(root, 'cluster-node/src/fsck-main');
 }
+
+/** The file that copies an archive from NATS to S3. */
+export function archiveMoverOf(root: string): string {
+  return programOf(root, 'cluster-node/src/move-archive-main');
+}

@@ -11,6 +11,7 @@ import { archive as archiveSchema } from '@grapevine/shared/config/archive-schem
 import { fsck } from './fsck.ts';
 import { Problems } from './integrity/fsck/problems.ts';
 import { rebuildFolder } from './integrity/fsck/rebuild-folder.ts';
+import type { Archive } from './storage/archive/archive.ts';
 import { openArchive } from './storage/archive/open-archive.ts';
 
 try {
@@ -21,13 +22,13 @@ try {
   const [dataDir, ...rest] = positionals;
   if (dataDir === undefined || rest.length > 0) throw new TypeError('Expected one data folder.');
   const config = values.archive === undefined ? undefined : archiveSchema.parse(JSON.parse(values.archive));
-  await check(dataDir, values.rebuild, config && openArchive(config, 'fsck'));
+  await check(dataDir, values.rebuild, config && (await openArchive(config, 'fsck')));
 } catch (error) {
   process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);
   process.exitCode = 2;
 }
 
-async function check(dataDir: string, isRebuild: boolean, archive: ReturnType<typeof openArchive>): Promise<void> {
+async function check(dataDir: string, isRebuild: boolean, archive: Archive | undefined): Promise<void> {
   const failed = isRebuild ? await rebuildAndReport(dataDir) : [];
   const report = await fsck(dataDir, archive);
   await archive?.close();

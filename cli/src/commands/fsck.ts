@@ -82,8 +82,10 @@ function archiveFlags({ host }: Context, { archive, config }: Options): string[]
   if (archive !== true) return [];
   const file = config === undefined ? undefined : resolve(host.cwd(), config);
   const section = loadConfig({ file, environment: host.env }).archive;
-  if (section.servers.length > 0) return ['--archive', JSON.stringify(section)];
-  throw new CommandError('the configuration names no archive; set archive.servers, or name the file with --config.');
+  if (section.servers.length > 0 || section.s3 !== undefined) return ['--archive', JSON.stringify(section)];
+  throw new CommandError(
+    'the configuration names no archive; set archive.s3 or archive.servers, or name the file with --config.',
+  );
 }
 
 /** Running nodes change their data during a check, which would look like damage. */

@@ -24,7 +24,7 @@ export interface NodeData extends OwnOrigin {
   readonly archived: { readonly archive: Archive; readonly reader: ArchiveReader } | undefined;
 }
 
-/** Opens the data folder and the archive. Throws the errors of `openNodeStore` and `claimFolder`. */
+/** Opens the data folder and the archive. Throws the errors of `openNodeStore`, `claimFolder` and `Archive.check`. */
 export async function openData({ config, logger, metrics, opened }: Startup): Promise<NodeData> {
   const { dataDir, name } = config.node;
   const disk = new StoreHealth(metrics, logger);
@@ -41,8 +41,10 @@ export async function openData({ config, logger, metrics, opened }: Startup): Pr
     return { ...origin, bootEpoch: claimBootEpoch(dataDir, systemClock) };
   }, logger);
 
-  const archive = openArchive(config.archive, name);
+  const archive = await openArchive(config.archive, name);
   if (archive === undefined) return { ...identity, store, disk, bodies: localBodies, archived: undefined };
+  opened.defer(() => archive.close());
+  await archive.check();
   const reader = new ArchiveReader({ archive, data: store.log.flushed, hash: nodeTreeHash });
   store.log.restoreWith((segment) => reader.segment(segment));
   return { ...identity, store, disk, bodies: reader, archived: { archive, reader } };

@@ -38,12 +38,15 @@ export function startUpkeep(startup: Startup, data: NodeData, node: ClusterNode,
 
   if (data.archived === undefined) return;
   const { archive, reader } = data.archived;
+  const isReadOnly = config.archive.servers.length > 0 && config.archive.s3 !== undefined;
+  if (isReadOnly) logger.warn('the archive is read-only until its move to S3 ends with the removal of archive.servers');
   const archiver = new Archiver({
     ...common,
     archive,
     usedBytes: store.usedBytes,
     ownOrigin: node.origin,
     options: config.archive,
+    isReadOnly,
     work: queues?.work ?? noWork,
     onErased: () => reader.clear(),
   });

@@ -9,11 +9,13 @@ import { verifyMessageProof } from '@grapevine/shared/verifier/verify-message.ts
 import { cpuMicroseconds } from '../../bench/process-cost.ts';
 import { freeBasePort } from '../../fixtures/free-base-port.ts';
 import { NatsServer } from '../../fixtures/nats-server.ts';
+import { S3Server } from '../../fixtures/s3-server.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
 import { grapevineWithin } from '../command.ts';
 import { type NodeApi, untilRootsEqual } from '../node-api.ts';
 import { NodeFamily, type NodeProcess } from '../node-process.ts';
+import { archiveEnvironment } from './archive-environment.ts';
 
 export interface Sizes {
   /** The disk of each node. Its database may use four fifths of it. */
@@ -22,11 +24,12 @@ export interface Sizes {
   readonly historyBytes: number;
   readonly bodyBytes: number;
   readonly nodes: number;
-  /** NATS servers. Each of them stores the whole archive. */
-  readonly servers: number;
+  /** The number of NATS servers, each of which stores the whole archive, or one server of S3. */
+  readonly servers: number | 's3';
 }
 
 const topic = 'history';
+const prefix = 'history/';
 /** Number of messages whose proofs are verified. */
 const proofs = 200;
 /** Bytes of bodies in one request. */
@@ -41,27 +44,25 @@ const deadlineMs = 5 * 60_000;
 const slowestBytesPerMs = 5_000;
 
 /**
- * Publishes a history to nodes that have no room for it, without pauses unless a disk is full, while they move it to an archive on NATS servers. Then
- * kills one of these if there are several, reads the whole history from one node, compares every byte, verifies proofs as browsers do, and checks the
- * archive. Calls `report` after each step.
+ * Publishes a history to nodes that have no room for it, without pauses unless a disk is full, while they move it to an archive. Then kills one of its
+ * servers if there are several, reads the whole history from one node, compares every byte, verifies proofs as browsers do, and checks the archive. In S3,
+ * it also erases a message and alters an object. Calls `report` after each step.
  */
 export async function outgrowDisk(sizes: Sizes, report: (line: string) => void): Promise<void> {
   const { diskBytes, historyBytes, bodyBytes } = sizes;
   const count = Math.ceil(historyBytes / bodyBytes);
   await using cleanUp = new AsyncDisposableStack();
-  const servers = await NatsServer.startCluster(sizes.servers);
+  const s3 = sizes.servers === 's3' ? cleanUp.use(await S3Server.start()) : undefined;
+  const servers = sizes.servers === 's3' ? [] : await NatsServer.startCluster(sizes.servers);
   for (const server of servers) cleanUp.use(server);
   const folder = cleanUp.use(await temporaryFolder());
   const archive = {
-    servers: servers.map(({ address }) => address),
-    replicas: servers.length,
+    ...(s3 === undefined
+      ? { servers: servers.map(({ address }) => address), replicas: servers.length }
+      : { s3: { endpoint: s3.endpoint, bucket: 'test', prefix } }),
     maxDiskBytes: Math.floor(diskBytes * 0.8),
   };
-  const environment = {
-    GRAPEVINE_ARCHIVE__SERVERS: JSON.stringify(archive.servers),
-    GRAPEVINE_ARCHIVE__REPLICAS: `${archive.replicas}`,
-    GRAPEVINE_ARCHIVE__MAX_DISK_BYTES: `${archive.maxDiskBytes}`,
-  };
+  const environment = archiveEnvironment(archive);
   const basePort = await freeBasePort(sizes.nodes);
   const family = cleanUp.use(await NodeFamily.create({ dataDir: folder.path, basePort, environment }));
   const nodes: NodeProcess[] = [];
@@ -73,8 +74,10 @@ export async function outgrowDisk(sizes: Sizes, report: (line: string) => void):
   const usage = (): string => {
     const seconds = (pids: readonly number[]): string =>
       `${(pids.reduce((sum, pid) => sum + cpuMicroseconds(pid), 0) / 1e6).toFixed(1)} s`;
-    const [ofNodes, ofServers] = [nodes, servers].map((all) => seconds(all.flatMap(({ pid }) => pid ?? [])));
-    return `processor time so far: nodes ${ofNodes}, NATS ${ofServers}, this program ${seconds([process.pid])}`;
+    const [ofNodes, ofServers] = [nodes, s3 === undefined ? servers : [s3]].map((all) =>
+      seconds(all.flatMap(({ pid }) => pid ?? [])),
+    );
+    return `processor time so far: nodes ${ofNodes}, archive ${ofServers}, this program ${seconds([process.pid])}`;
   };
 
   const disks = new Disks(
@@ -146,13 +149,37 @@ export async function outgrowDisk(sizes: Sizes, report: (line: string) => void):
   report(`verified   the proofs of ${ids.length} messages`);
   report(usage());
 
-  await node.end('SIGTERM');
+  // The oldest messages have left the disks.
+  const [toErase, toAlter] = await api.messages(ids.slice(0, 2));
+  assert.ok(toErase && toAlter);
+  if (s3 !== undefined) {
+    assert.equal((await s3.objectsWith(prefix, toErase.body)).length, 1);
+    await api.erase([toErase.id]);
+    const isGone = async () => (await s3.objectsWith(prefix, toErase.body)).length === 0;
+    await until('no object has the erased text', isGone, deadlineMs);
+    report('erased     a message, whose text is in no object');
+  }
+
+  for (const one of nodes) await one.end('SIGTERM');
   const config = join(folder.path, 'grapevine.yaml');
   await writeFile(config, JSON.stringify({ archive }));
   const command = ['fsck', '--archive', '--config', config, family.folder(1)];
-  const { ending, stdout, stderr } = await grapevineWithin(deadlineMs + historyBytes / slowestBytesPerMs, ...command);
+  const fsck = () => grapevineWithin(deadlineMs + historyBytes / slowestBytesPerMs, ...command);
+  const { ending, stdout, stderr } = await fsck();
   assert.equal(ending, 0, stdout + stderr);
   report('checked    every object of the archive with grapevine fsck');
+  if (s3 === undefined) return;
+
+  const [object] = await s3.objectsWith(prefix, toAlter.body);
+  assert.ok(object !== undefined);
+  object.bytes.write('!', object.bytes.indexOf(toAlter.body));
+  await s3.overwrite(object.key, object.bytes);
+  assert.match((await fsck()).stdout, /problems: 1\).*of the archive lacks the body/s);
+  const restarted = (await family.start(1)).api;
+  const isRefused = async () =>
+    (await restarted.raw(`/v1/messages?ids=${toAlter.id}`)).text.includes('has other bytes');
+  await until('the node refuses the altered body', isRefused, deadlineMs);
+  report('altered    one byte of an object, which fsck and a read detect');
 }
 
 /** The disks of the nodes, as large as a test wants them to be. */

@@ -4,6 +4,7 @@ import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
 import { NatsServer } from '@grapevine/test/fixtures/nats-server.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { Objm } from '@nats-io/obj';
+import { archiveContract } from './archive-contract.fixture.ts';
 import { MemoryArchive } from './memory-archive.fixture.ts';
 import { NatsArchive } from './nats-archive.ts';
 
@@ -15,43 +16,9 @@ after(() => server[Symbol.asyncDispose]());
 
 const natsArchive = (options = {}) =>
   new NatsArchive({ servers: [server.address], bucket: 'test', replicas: 1, client: 'test', ...options });
-const engines = { memory: () => new MemoryArchive(), 'NATS JetStream': natsArchive };
 
-for (const [name, open] of Object.entries(engines)) {
-  describe(`Archive: ${name}`, () => {
-    test('stores, replaces and deletes objects', async () => {
-      const archive = open();
-      const large = new Uint8Array(3_000_000).map((_, i) => i * 7);
-      assert.equal(await archive.get('a/1'), undefined);
-      await archive.put('a/1', large, undefined);
-      const first = await archive.get('a/1');
-      assert.deepEqual(first.bytes, large);
-      await archive.put('a/1', Uint8Array.of(1, 2), first);
-      const second = await archive.get('a/1');
-      assert.deepEqual(second.bytes, Uint8Array.of(1, 2));
-      assert.equal(await archive.get('a/2'), undefined);
-      await assert.rejects(archive.delete('a/1', first), { code: 'ARCHIVE_UNAVAILABLE' });
-      await archive.delete('a/1', second);
-      await archive.purge('a/1');
-      assert.equal(await archive.get('a/1'), undefined);
-      await archive.put('a/1', Uint8Array.of(3), undefined);
-      assert.deepEqual((await archive.get('a/1')).bytes, Uint8Array.of(3));
-      await archive.close();
-    });
-
-    test('does not replace what the caller has not read', async () => {
-      const archive = open();
-      await archive.put('b', Uint8Array.of(1), undefined);
-      const read = await archive.get('b');
-      await assert.rejects(archive.put('b', Uint8Array.of(2), undefined), { code: 'ARCHIVE_UNAVAILABLE' });
-      await archive.put('b', Uint8Array.of(3), read);
-      await assert.rejects(archive.put('b', Uint8Array.of(4), read), { code: 'ARCHIVE_UNAVAILABLE' });
-      const written = await Promise.allSettled([5, 6, 7].map((n) => archive.put('c', Uint8Array.of(n), undefined)));
-      assert.equal(written.filter(({ status }) => status === 'fulfilled').length, 1);
-      await archive.close();
-    });
-  });
-}
+archiveContract('memory', () => new MemoryArchive());
+archiveContract('NATS JetStream', natsArchive);
 
 describe('Archive in NATS', () => {
   test('has objects that other clients of NATS can read, and reads theirs', async (t) => {

@@ -4,6 +4,8 @@
  * succeeded, or may still succeed.
  */
 export interface Archive {
+  /** Rejects with `CONFIG_INVALID` if the servers cannot keep the promises of this interface. Resolves if they are unavailable. */
+  check(): Promise<void>;
   /**
    * Stores an object durably. `replaces` is the object that the caller has read under this name, or undefined if there was none. Rejects if
    * another caller has changed it since.
@@ -13,7 +15,7 @@ export interface Archive {
   get(name: string): Promise<StoredObject | undefined>;
   /** Deletes the object that the caller has read. Rejects if another caller has changed it since. */
   delete(name: string, read: StoredObject): Promise<void>;
-  /** Removes the orphans of one object. Writes in progress that they belong to can no longer succeed. May change the object's version. */
+  /** Removes the orphans of one object. Its writes that were not confirmed can no longer succeed. May change the object's version. */
   purge(name: string): Promise<void>;
   /** Searches the whole archive for orphans, which takes long. Rejects when `stop` is aborted. */
   orphans(stop: AbortSignal): AsyncIterable<Orphan>;
@@ -23,7 +25,7 @@ export interface Archive {
 export interface StoredObject {
   readonly bytes: Uint8Array;
   /** Changes whenever the object is replaced. */
-  readonly version: number;
+  readonly version: string;
 }
 
 /** Content that belongs to no object: that of a replaced version, or of a write that has failed or is in progress. It may be incomplete. */

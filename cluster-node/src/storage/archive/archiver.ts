@@ -34,6 +34,8 @@ export interface ArchiverParts {
   /** The log that this node writes. */
   readonly ownOrigin: string;
   readonly options: RemovalOptions;
+  /** While the archive is being copied, it must not change. The node only notes what it has to erase from the copy. */
+  readonly isReadOnly?: boolean;
   readonly work: Pick<UnfinishedWork, 'isKnown' | 'isNeeded'>;
   readonly hash: TreeHash;
   readonly clock: Clock;
@@ -125,7 +127,7 @@ export class Archiver implements Stoppable {
 
   start(): void {
     this.#task.start();
-    this.#orphansTask.start(retryMs);
+    if (this.#parts.isReadOnly !== true) this.#orphansTask.start(retryMs);
   }
 
   /** Waits for the blocks in progress. */
@@ -147,6 +149,7 @@ export class Archiver implements Stoppable {
     // From now on, this node notes what it erases, also from objects that other nodes have stored.
     if (!this.#isNoting) await this.#parts.store.maintain(useArchive);
     this.#isNoting = true;
+    if (this.#parts.isReadOnly === true) return false;
     // Never while a body is on its way to the archive, which would then keep it.
     if (await this.#erase()) return true;
     const worked = await allOf([this.#upload(), this.#remove()]);

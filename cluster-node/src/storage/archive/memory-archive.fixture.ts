@@ -8,10 +8,12 @@ export class MemoryArchive implements Archive {
   isDown = false;
   #version = 0;
 
+  async check(): Promise<void> {}
+
   async put(name: string, bytes: Uint8Array, replaces: StoredObject | undefined): Promise<void> {
     this.#requireUp();
     if (this.objects.get(name)?.version !== replaces?.version) throw archiveFailure(`${name} has changed`);
-    this.objects.set(name, { bytes: bytes.slice(), version: ++this.#version });
+    this.objects.set(name, { bytes: bytes.slice(), version: `${++this.#version}` });
   }
 
   async get(name: string): Promise<StoredObject | undefined> {

@@ -11,9 +11,15 @@ import {
   usernamePasswordAuthenticator,
 } from '@nats-io/transport-node';
 import type { Archive, Orphan, StoredObject } from './archive.ts';
-import { archiveFailure } from './archive-failure.ts';
+import { callArchive, callMs } from './call-archive.ts';
 import type { NatsBucket } from './nats-bucket.ts';
-import { deleteNatsObject, readNatsObject, writeNatsObject } from './nats-object.ts';
+import {
+  deleteNatsObject,
+  natsObjectNames,
+  natsObjectVersion,
+  readNatsObject,
+  writeNatsObject,
+} from './nats-object.ts';
 import { findOrphans, purgeOrphansOf } from './nats-orphans.ts';
 
 export interface NatsOptions {
@@ -31,11 +37,6 @@ export interface NatsOptions {
   readonly client: string;
 }
 
-/**
- * Time limit of one call in milliseconds, less than BFFs wait for a node. Transferring an object of maximum size takes less than a second in a data
- * centre, and electing a new leader after a server has failed takes a few.
- */
-const timeoutMs = 8_000;
 /** Time limit of one request to the servers. Reads are repeated after it. */
 const requestMs = 2_000;
 const retryMs = 250;
@@ -59,8 +60,11 @@ export class NatsArchive implements Archive {
     this.#options = options;
   }
 
+  /** Every server with JetStream has what the archive needs. */
+  async check(): Promise<void> {}
+
   async put(name: string, bytes: Uint8Array, replaces: StoredObject | undefined): Promise<void> {
-    await this.#call(({ bucket }) => writeNatsObject(bucket, name, bytes, replaces?.version, timeoutMs));
+    await this.#call(({ bucket }) => writeNatsObject(bucket, name, bytes, replaces?.version, callMs));
   }
 
   get(name: string): Promise<StoredObject | undefined> {
@@ -80,6 +84,16 @@ export class NatsArchive implements Archive {
       stop.throwIfAborted();
       return this.#callRepeatedly(({ bucket }) => run(bucket));
     });
+  }
+
+  /** Also returns the names of deleted objects. */
+  names(): Promise<string[]> {
+    return this.#callRepeatedly(({ bucket }) => natsObjectNames(bucket));
+  }
+
+  /** Returns the newest version of an object, which `get` may not return yet; undefined if there is no object. */
+  versionOf(name: string): Promise<string | undefined> {
+    return this.#callRepeatedly(({ bucket }) => natsObjectVersion(bucket, name));
   }
 
   async close(): Promise<void> {
@@ -103,24 +117,8 @@ export class NatsArchive implements Archive {
     });
   }
 
-  async #call<Result>(run: Call<Result>): Promise<Result> {
-    const signal = AbortSignal.any([AbortSignal.timeout(timeoutMs), this.#closed.signal]);
-    const { promise: late, reject } = Promise.withResolvers<never>();
-    const onAbort = (): void => {
-      const reason = this.#closed.signal.aborted
-        ? 'this node is stopping'
-        : `no response within ${timeoutMs / 1_000} s`;
-      reject(new Error(reason));
-    };
-    if (signal.aborted) onAbort();
-    signal.addEventListener('abort', onAbort, { once: true });
-    try {
-      return await Promise.race([late, this.#run(run, signal)]);
-    } catch (error) {
-      throw archiveFailure(error instanceof Error ? error.message : String(error), error);
-    } finally {
-      signal.removeEventListener('abort', onAbort);
-    }
+  #call<Result>(run: Call<Result>): Promise<Result> {
+    return callArchive(this.#closed.signal, (signal) => this.#run(run, signal));
   }
 
   /** Leaves it to the next call to connect again if the connection is of no use any more. */

@@ -65,6 +65,13 @@ export function nuidPrefix(name: string): string {
   return createHash('sha256').update(name).digest('hex').slice(0, 24);
 }
 
+export async function subjectsOf(bucket: NatsBucket, filter: string): Promise<string[]> {
+  const { state, cluster } = await bucket.manager.streams.info(streamOf(bucket), { subjects_filter: filter });
+  // Without a leader, a server that is behind may respond.
+  if (cluster?.replicas !== undefined && !cluster.leader) throw new Error('the bucket has no leader');
+  return Object.keys(state.subjects ?? {});
+}
+
 export function streamOf({ name }: NatsBucket): string {
   return `OBJ_${name}`;
 }

@@ -17,6 +17,7 @@ import {
   purgeChunks,
   replacedKey,
   streamOf,
+  subjectsOf,
   writeDescription,
 } from './nats-bucket.ts';
 
@@ -46,7 +47,7 @@ export async function readNatsObject(bucket: NatsBucket, name: string): Promise<
     // Only the leader can tell lost chunks from those of an object that was replaced meanwhile.
     if ((await newestDescription(bucket, name))?.seq !== found.seq)
       throw new Error(`${name} was changed by another node`);
-    return { bytes: new Uint8Array(0), version: found.seq };
+    return { bytes: new Uint8Array(0), version: `${found.seq}` };
   }
   const bytes = new Uint8Array(size);
   let at = 0;
@@ -54,7 +55,7 @@ export async function readNatsObject(bucket: NatsBucket, name: string): Promise<
     bytes.set(data, at);
     at += data.length;
   }
-  return { bytes, version: found.seq };
+  return { bytes, version: `${found.seq}` };
 }
 
 /** Stores an object. Rejects if another client has changed it since version `replaces`, or created it if that is undefined. */
@@ -62,7 +63,7 @@ export async function writeNatsObject(
   bucket: NatsBucket,
   name: string,
   bytes: Uint8Array,
-  replaces: number | undefined,
+  replaces: string | undefined,
   timeout: number,
 ): Promise<void> {
   const { found, present } = await readUnchanged(bucket, name, replaces);
@@ -95,22 +96,35 @@ export async function writeNatsObject(
 }
 
 /** Deletes an object. Rejects if another client has changed it since `version`. */
-export async function deleteNatsObject(bucket: NatsBucket, name: string, version: number): Promise<void> {
+export async function deleteNatsObject(bucket: NatsBucket, name: string, version: string): Promise<void> {
   const { found, present } = await readUnchanged(bucket, name, version);
   if (present === undefined) return;
   await writeDescription(bucket, name, deletedDescription(present.nuid), found);
   await purgeChunks(bucket, present.nuid);
 }
 
+/** Returns the names of all objects, also of those that were deleted. */
+export async function natsObjectNames(bucket: NatsBucket): Promise<string[]> {
+  const prefix = descriptionSubject(bucket, '');
+  const subjects = await subjectsOf(bucket, `${prefix}>`);
+  return subjects.map((subject) => Buffer.from(subject.slice(prefix.length), 'base64url').toString());
+}
+
+/** Returns the version of an object from the leader of the bucket; undefined if there is no object. */
+export async function natsObjectVersion(bucket: NatsBucket, name: string): Promise<string | undefined> {
+  const found = await newestDescription(bucket, name);
+  return found === null || descriptionSchema.parse(found.json()).deleted === true ? undefined : `${found.seq}`;
+}
+
 /** Reads a description. Throws if the object does not have this version. */
 async function readUnchanged(
   bucket: NatsBucket,
   name: string,
-  version: number | undefined,
+  version: string | undefined,
 ): Promise<{ readonly found: StoredMsg | null; readonly present: Description | undefined }> {
   const found = await readDescription(bucket, name);
   const present = found === null ? undefined : descriptionSchema.parse(found.json());
-  if ((present?.deleted === true ? undefined : found?.seq) !== version) {
+  if ((present?.deleted === true ? undefined : found?.seq.toString()) !== version) {
     throw new Error(`${name} was changed by another node`);
   }
   return { found, present };

@@ -11,6 +11,7 @@ import {
   purgeChunks,
   replacedKey,
   streamOf,
+  subjectsOf,
   writeDescription,
 } from './nats-bucket.ts';
 import { searchChunks } from './nats-object.ts';
@@ -67,11 +68,4 @@ async function usedNuid(bucket: NatsBucket, subject: string): Promise<string | u
 async function nuidsOf(bucket: NatsBucket, pattern: string): Promise<string[]> {
   const subjects = await subjectsOf(bucket, chunkSubject(bucket, pattern));
   return subjects.map((subject) => subject.slice(chunkSubject(bucket, '').length));
-}
-
-async function subjectsOf(bucket: NatsBucket, filter: string): Promise<string[]> {
-  const { state, cluster } = await bucket.manager.streams.info(streamOf(bucket), { subjects_filter: filter });
-  // Without a leader, a server that is behind may respond.
-  if (cluster?.replicas !== undefined && !cluster.leader) throw new Error('the bucket has no leader');
-  return Object.keys(state.subjects ?? {});
 }

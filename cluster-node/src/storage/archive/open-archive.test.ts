@@ -8,7 +8,7 @@ test('uses certificates and a credentials file', async () => {
   await using folder = await temporaryFolder();
   const { server, ...files } = await startSecureNatsServer(folder.path);
   await using _ = server;
-  const archive = openArchive({ servers: [server.address], bucket: 'test', replicas: 1, ...files }, 'test');
+  const archive = await openArchive({ servers: [server.address], bucket: 'test', replicas: 1, ...files }, 'test');
   await archive.put('a', Uint8Array.of(1), undefined);
   assert.deepEqual((await archive.get('a')).bytes, Uint8Array.of(1));
   await archive.close();

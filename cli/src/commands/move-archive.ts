@@ -1,0 +1,79 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { resolve } from 'node:path';
+import { createInterface } from 'node:readline';
+import type { Readable } from 'node:stream';
+import { text } from 'node:stream/consumers';
+import { loadConfig } from '@grapevine/shared/config/load.ts';
+import { type MoveReport, moveReportSchema } from '@grapevine/shared/contracts/archive-move.ts';
+import type { Command } from 'commander';
+import { CommandError } from '../command-error.ts';
+import type { Context } from '../context.ts';
+import { exitCodes, type SetExitCode } from '../exit-codes.ts';
+import { archiveMoverOf } from '../services.ts';
+import { painter } from '../terminal/paint.ts';
+import { printableJson, printableLine } from '../terminal/printable.ts';
+
+interface Options {
+  readonly config?: string;
+  readonly quick?: boolean;
+  readonly json?: boolean;
+}
+
+export function addMoveArchive(program: Command, context: Context, setExitCode: SetExitCode): void {
+  program
+    .command('move-archive')
+    .description('Copy the archive from NATS to S3 and verify the copy, while the cluster runs.')
+    .option('--config <file>', 'configuration file with `archive.servers` and `archive.s3`')
+    .option('--quick', 'do not compare again the objects that were copied and have not changed since')
+    .option('--json', 'print the result as JSON')
+    .addHelpText(
+      'after',
+      `
+Exit codes: 0 S3 has every object · 1 it does not
+It can be stopped at any time and started again, and changes nothing in NATS. Follow the steps in docs/archive.md: their
+order ensures that nothing is lost and that erased messages stay erased.
+Examples:
+  grapevine move-archive --config moving.yaml
+  grapevine move-archive --config moving.yaml --quick`,
+    )
+    .action(async (options: Options) => {
+      const report = await move(context, options);
+      context.stdout.write(options.json === true ? `${printableJson(report)}\n` : describe(report, context));
+      if (report.problems.length > 0) setExitCode(exitCodes.failed);
+    });
+}
+
+async function move(context: Context, { config, quick }: Options): Promise<MoveReport> {
+  const { root, host } = context;
+  const file = config === undefined ? undefined : resolve(host.cwd(), config);
+  const { archive } = loadConfig({ file, environment: host.env });
+  const args = [archiveMoverOf(root), JSON.stringify(archive), ...(quick === true ? ['--quick'] : [])];
+  const child = spawn(host.execPath, args, { stdio: ['ignore', 'pipe', 'pipe'], env: host.env });
+  const [report, errors] = await Promise.all([
+    lastReport(child.stdout, context),
+    text(child.stderr),
+    once(child, 'close'),
+  ]);
+  if (child.exitCode === 0 && report !== undefined) return report;
+  throw new CommandError(errors.trim() || `the move was ended by ${child.signalCode}; start it again.`);
+}
+
+/** Shows the progress on a terminal. */
+async function lastReport(output: Readable, { stderr }: Context): Promise<MoveReport | undefined> {
+  let report: MoveReport | undefined;
+  for await (const line of createInterface({ input: output })) {
+    report = moveReportSchema.parse(JSON.parse(line));
+    if (stderr.columns !== undefined)
+      stderr.write(`\r${report.copied + report.unchanged} of ${report.objects} objects`);
+  }
+  if (report !== undefined && stderr.columns !== undefined) stderr.write('\n');
+  return report;
+}
+
+function describe({ objects, copied, unchanged, problems }: MoveReport, { stdout }: Context): string {
+  const { green, red } = painter(stdout);
+  const verdict = problems.length === 0 ? green('complete') : red('not complete');
+  const lines = problems.map((problem) => `  ${red('✘')} ${printableLine(problem)}\n`);
+  return `${verdict} (objects: ${objects}, copied: ${copied}, unchanged: ${unchanged})\n${lines.join('')}`;
+}

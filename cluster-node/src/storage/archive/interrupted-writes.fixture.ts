@@ -1,0 +1,133 @@
+/** Tests that an archive loses nothing and keeps no erased text, whatever happens to its connections. */
+import assert from 'node:assert/strict';
+import { describe, test } from 'node:test';
+import { ManualClock } from '@grapevine/shared/ports/clock.ts';
+import { SeededRandom } from '@grapevine/shared/ports/random.ts';
+import { createLogger } from '@grapevine/shared/telemetry/logging.ts';
+import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
+import { type Fault, faultKinds, type Relay, randomFault } from '@grapevine/test/fixtures/relay.ts';
+import { until } from '@grapevine/test/fixtures/until.ts';
+import { nodeTreeHash as hash } from '../../replication/crypto/node-tree-hash.ts';
+import { Slice } from '../retention/slice.ts';
+import { noWork } from '../retention/unfinished-work.ts';
+import { segmentAt } from '../store/stored-log.ts';
+import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
+import type { Archive } from './archive.ts';
+import { ArchiveReader } from './archive-reader.ts';
+import { Archiver } from './archiver.ts';
+import { objectsOf } from './blocks.ts';
+import { removeOrphans } from './orphans.ts';
+
+const bodyOf = (seq: number): string => `note ${seq} `.padEnd(60, '.');
+export const bodies = Array.from({ length: 256 }, (_, seq) => bodyOf(seq));
+const erased = 7;
+
+interface Engine {
+  /** Stands between the archive and its server. */
+  readonly relay: Relay;
+  readonly archive: Archive;
+  /** Reads everything that the server stores for this archive. */
+  readonly contents: () => Promise<string[]>;
+}
+
+type OpenNode = () => ReturnType<typeof nodeWithOneBlock>;
+
+export async function nodeWithOneBlock({ relay, archive, contents }: Engine) {
+  const clock = new ManualClock();
+  const { log } = await MemoryLogStore.open(hash);
+  const own = new OriginLog('own');
+  await log.commit([own.segment(bodies.map((body) => ({ body })))]);
+  const archiver = new Archiver({
+    archive,
+    store: log,
+    usedBytes: () => 1e12,
+    ownOrigin: own.id,
+    options: { maxDiskBytes: 1 },
+    work: noWork,
+    hash,
+    clock,
+    logger: createLogger({ name: 'test', level: 'silent' }),
+    onDamage: (damage) => assert.fail(damage),
+    onErased: () => undefined,
+  });
+  const eventually = <Found>(what: string, run: () => Promise<Found>) => until(what, run, 90_000);
+  return {
+    relay,
+    archive,
+    clock,
+    name: objectsOf(log.flushed, own.id, 0)?.[0]?.name,
+    settle: () =>
+      eventually('the archiver has nothing left to do', async () => {
+        clock.advance(5_000);
+        while (await archiver.step());
+        return true;
+      }),
+    erase: () =>
+      log.maintain((batch, indexes) =>
+        new Slice(batch, indexes, hash).erase(segmentAt(batch, own.id, erased) ?? assert.fail(), [erased]),
+      ),
+    removeOrphans: () => removeOrphans({ archive, data: log.flushed, hash, clock }, new AbortController().signal),
+    async read() {
+      const { items } = log.views.page({ topic: 'news', limit: 1_000, direction: 'forward' });
+      const reader = new ArchiveReader({ archive, data: log.flushed, hash });
+      const found = await eventually('the bodies can be read', () => reader.complete(items));
+      assert.equal(reader.counts.objects, 1);
+      return found.map(({ entry }) => Buffer.from(entry.body).toString());
+    },
+    async assertOnlyErasedIsGone(what = '') {
+      assert.deepEqual(await this.read(), bodies.toSpliced(erased, 1), what);
+      const hasErased = (await contents()).map((text) => text.includes(bodyOf(erased)));
+      assert.deepEqual(hasErased, [false], what);
+    },
+    async [Symbol.asyncDispose]() {
+      await archive.close();
+      await relay[Symbol.asyncDispose]();
+    },
+  };
+}
+
+/** Archives a block and erases a message, with a fault in each phase. Returns whether the last fault was reached. */
+async function archiveAndErase(openNode: OpenNode, storing: Fault, erasing?: Fault): Promise<boolean> {
+  await using node = await openNode();
+  node.relay.inject(storing);
+  await node.settle();
+  if (erasing !== undefined) node.relay.inject(erasing);
+  await node.erase();
+  await node.settle();
+  const isReached = !node.relay.isPending;
+  node.relay.inject(undefined);
+  await node.assertOnlyErasedIsGone(JSON.stringify({ storing, erasing }));
+  return isReached;
+}
+
+const maxSteps = 480;
+
+interface FaultOptions {
+  /** Steps that are tried at the same time. */
+  readonly stepsAtOnce: number;
+  /** Longer than a request may take, so that a write arrives after it has failed. */
+  readonly delayMs: number;
+}
+
+export function describeFaults(openNode: OpenNode, { stepsAtOnce, delayMs }: FaultOptions): void {
+  describe('nothing is lost and erased text is gone', { concurrency: true }, () => {
+    for (const kind of faultKinds) {
+      test(`after a fault at any step: ${kind}`, async () => {
+        const reached = new Set();
+        for (let first = 0; first < maxSteps && !reached.has(false); first += stepsAtOnce) {
+          const runs = Array.from({ length: stepsAtOnce }, (_, i) =>
+            archiveAndErase(openNode, { kind, skip: first + i, delayMs }),
+          );
+          for (const isReached of await Promise.all(runs)) reached.add(isReached);
+        }
+        assert.deepEqual(reached, new Set([true, false]));
+      });
+    }
+
+    test('after two random faults', async () => {
+      const random = new SeededRandom(1);
+      const fault = () => ({ ...randomFault(random, 20), delayMs });
+      await Promise.all(Array.from({ length: 12 }, () => archiveAndErase(openNode, fault(), fault())));
+    });
+  });
+}

@@ -1,0 +1,92 @@
+/**
+ * Makes a bucket in S3 equal to an archive in NATS, which it only reads. Each copy is labelled with its version in NATS. Nodes write without a label, and
+ * what they wrote is never replaced: it may have bodies that NATS lacks, and lack erased ones that NATS has.
+ */
+import { setTimeout as pause } from 'node:timers/promises';
+import type { MoveReport } from '@grapevine/shared/contracts/archive-move.ts';
+import { archiveFailure, isArchiveFailure } from './archive-failure.ts';
+import { callArchive } from './call-archive.ts';
+import type { NatsArchive } from './nats-archive.ts';
+import { readable } from './objects.ts';
+import { noBytes, type S3Bucket } from './s3-bucket.ts';
+import { checkBucket } from './s3-check.ts';
+
+/** Objects that are copied at the same time. Each may take several times 16 MiB of memory. */
+const maxCopies = 8;
+/** Attempts for one object, and the time between them in milliseconds. Nodes may change an object while it is copied. */
+const maxAttempts = 4;
+const retryMs = 500;
+/** Problems after which the move ends, so that an outage does not cost the time of all attempts for every object. */
+const maxProblems = 100;
+
+export interface Move {
+  readonly source: Pick<NatsArchive, 'names' | 'versionOf' | 'get'>;
+  readonly target: S3Bucket;
+  /** Whether a copy with the right label is accepted without comparing its bytes. */
+  readonly isQuick: boolean;
+  readonly onProgress: (report: MoveReport) => void;
+}
+
+/** A move is stopped by ending its process. */
+const never = new AbortController().signal;
+
+/** Copies what differs. Rejects with the errors of `checkBucket`, and if NATS cannot list its objects. */
+export async function moveToS3(move: Move): Promise<MoveReport> {
+  await checkBucket(move.target, 'move', never);
+  const names = await move.source.names();
+  const report: MoveReport = { objects: names.length, copied: 0, unchanged: 0, problems: [] };
+  if (names.length === 0) report.problems.push('NATS has no objects in this bucket; check archive.bucket.');
+  const waiting = names.values();
+  const work = async (): Promise<void> => {
+    for (const name of waiting) {
+      if (report.problems.length >= maxProblems) return;
+      try {
+        const outcome = await copyWithRetries(move, name);
+        report[outcome] += 1;
+      } catch (error) {
+        report.problems.push(`${name}: ${error instanceof Error ? error.message : String(error)}`);
+      }
+      move.onProgress(report);
+    }
+  };
+  await Promise.all(Array.from({ length: maxCopies }, work));
+  return report;
+}
+
+async function copyWithRetries(move: Move, name: string): Promise<'copied' | 'unchanged'> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      // A failed attempt may have left a copy that was not verified.
+      return await copy({ ...move, isQuick: move.isQuick && attempt === 1 }, name);
+    } catch (error) {
+      if (attempt === maxAttempts || !isArchiveFailure(error)) throw error;
+      await pause(retryMs);
+    }
+  }
+}
+
+async function copy({ source, target, isQuick }: Move, name: string): Promise<'copied' | 'unchanged'> {
+  const version = await source.versionOf(name);
+  const label = version ?? 'deleted';
+  const present = await callArchive(never, (signal) => target.describe(name, signal));
+  if (present !== undefined && present.label === undefined) {
+    throw new Error(
+      'A node has written it in S3, so it stays as it is. Nodes must keep archive.servers until the move is complete.',
+    );
+  }
+  if (isQuick && present?.label === label) return 'unchanged';
+
+  const found = await source.get(name);
+  if (found?.version !== version) throw archiveFailure('the object was changed while it was read');
+  if (found !== undefined && readable(name, found).size === 0) throw new Error('It is damaged in NATS.');
+  const bytes = found?.bytes ?? noBytes;
+  const isCopied = async (): Promise<boolean> => {
+    const stored = await callArchive(never, (signal) => target.read(name, signal));
+    return stored !== undefined && Buffer.compare(stored.bytes, bytes) === 0;
+  };
+  if (present?.label === label && (await isCopied())) return 'unchanged';
+
+  await callArchive(never, (signal) => target.write(name, { bytes, replaces: present?.version, label }, signal));
+  if (await isCopied()) return 'copied';
+  throw archiveFailure('S3 returns other bytes than were written');
+}

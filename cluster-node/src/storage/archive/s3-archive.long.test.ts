@@ -1,0 +1,184 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer, request as send } from 'node:http';
+import { after, describe, test } from 'node:test';
+import { PutBucketVersioningCommand } from '@aws-sdk/client-s3';
+import { ManualClock } from '@grapevine/shared/ports/clock.ts';
+import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
+import { Relay } from '@grapevine/test/fixtures/relay.ts';
+import { S3Server } from '@grapevine/test/fixtures/s3-server.ts';
+import { until } from '@grapevine/test/fixtures/until.ts';
+import { maxObjectBytes } from './archive.ts';
+import { archiveContract } from './archive-contract.fixture.ts';
+import { describeFaults, nodeWithOneBlock } from './interrupted-writes.fixture.ts';
+import { S3Archive } from './s3-archive.ts';
+
+const resources = new AsyncDisposableStack();
+after(() => resources.disposeAsync());
+const server = resources.use(await S3Server.start());
+
+const quarterHourMs = 15 * 60_000;
+const one = Uint8Array.of(1);
+let prefixes = 0;
+
+/** Opens an archive of its own, which has run for `ageMs`. */
+function open(options = {}, ageMs = quarterHourMs) {
+  const clock = new ManualClock();
+  const defaults = { endpoint: server.endpoint, bucket: 'test', prefix: `p${prefixes++}/`, allowVersioning: false };
+  const archive = new S3Archive({ ...defaults, ...options }, 'test', clock);
+  clock.advance(ageMs);
+  return resources.adopt(archive, () => archive.close());
+}
+
+/** An HTTP server that passes requests on to S3 unless `respond` handles them. */
+async function proxy(respond) {
+  const front = createServer(async (request, response) => {
+    const body = Buffer.concat(await request.toArray());
+    const forward = () => forwardTo(server.endpoint, request, body, response);
+    if (!respond(request, response, forward)) await forward();
+  });
+  await once(front.listen(0, '127.0.0.1'), 'listening');
+  resources.defer(() => void front.close().closeAllConnections());
+  return `http://127.0.0.1:${front.address().port}`;
+}
+
+/** Resolves with the status. */
+async function forwardTo(endpoint, { url, method, headers }, body, response) {
+  const [received] = await once(send(endpoint + url, { method, headers, agent: false }).end(body), 'response');
+  received.pipe(response.writeHead(received.statusCode, received.headers));
+  return received.statusCode;
+}
+
+archiveContract('S3', open);
+
+// A request may be silent for 3 s.
+describeFaults(
+  async () => {
+    const prefix = `p${prefixes++}/`;
+    const relay = await Relay.start(server.endpoint);
+    const archive = open({ endpoint: `http://${relay.address}`, prefix });
+    const contents = async () =>
+      (await Array.fromAsync(server.objects(prefix)))
+        .filter(({ key }) => !key.includes('/checks/'))
+        .map(({ bytes }) => bytes.toString('latin1'));
+    return nodeWithOneBlock({ relay, archive, contents });
+  },
+  { stepsAtOnce: 16, delayMs: 3_500 },
+);
+
+describe('a write that arrives after a purge is refused', () => {
+  for (const exists of [false, true]) {
+    for (const isRestarted of [false, true]) {
+      test(`${exists ? 'of an' : 'of no'} object, ${isRestarted ? 'after a restart' : 'in one process'}`, async () => {
+        const held = [];
+        let isHolding = false;
+        const endpoint = await proxy(({ method }, response, forward) => {
+          if (!isHolding || method !== 'PUT') return false;
+          held.push(forward);
+          return response.destroy();
+        });
+        const options = { endpoint, prefix: `p${prefixes++}/` };
+        const archive = open(options);
+        await archive.put(exists ? 'a' : 'b', one, undefined);
+        isHolding = true;
+        await assert.rejects(archive.put('a', Uint8Array.of(2), await archive.get('a')));
+        isHolding = false;
+        await (isRestarted ? open(options, 0) : archive).purge('a');
+        assert.equal(await held[0](), 412);
+        assert.deepEqual((await archive.get('a'))?.bytes, exists ? one : undefined);
+      });
+    }
+  }
+});
+
+test('a write succeeds although its first confirmation is lost', async () => {
+  const relay = resources.use(await Relay.start(server.endpoint));
+  const archive = open({ endpoint: `http://${relay.address}` });
+  await archive.put('a', one, undefined);
+  relay.inject({ kind: 'cut', to: 'client' });
+  await archive.put('b', one, undefined);
+  assert.equal(relay.isPending, false);
+});
+
+test('a purge writes nothing if no write can be on its way', async () => {
+  await open({ prefix: 'quiet/' }).purge('a');
+  assert.deepEqual(await Array.fromAsync(server.objects('quiet/')), []);
+});
+
+describe('the check', () => {
+  const unconditional = { code: 'CONFIG_INVALID', message: /does not honour conditional writes/ };
+  const versioned = { code: 'CONFIG_INVALID', message: /has versioning.*allowVersioning/ };
+
+  for (const header of ['if-match', 'if-none-match']) {
+    test(`refuses a server that ignores ${header}`, async () => {
+      const confirm = (response) => response.writeHead(200, { etag: '"1"' }).end();
+      const endpoint = await proxy(({ headers }, response) => header in headers && confirm(response));
+      await server.overwrite(`${header}/checks/test`, one);
+      const archive = open({ endpoint, prefix: `${header}/` });
+      await assert.rejects(archive.check(), unconditional);
+      await assert.rejects(archive.put('a', one, undefined), unconditional);
+    });
+  }
+
+  test('refuses a server that does not implement conditions', async () => {
+    const refuse = (response) => response.writeHead(501).end('<Error><Code>NotImplemented</Code></Error>');
+    const endpoint = await proxy(({ method }, response) => method === 'PUT' && refuse(response));
+    await assert.rejects(open({ endpoint }).check(), unconditional);
+  });
+
+  test('refuses a bucket with versioning, also one that gets it later, unless that is allowed', async () => {
+    const options = { bucket: await server.createBucket('versioned'), prefix: '' };
+    const running = open(options);
+    await running.put('a', one, undefined);
+    const VersioningConfiguration = { Status: 'Enabled' };
+    await server.client.send(new PutBucketVersioningCommand({ Bucket: options.bucket, VersioningConfiguration }));
+    await assert.rejects(open(options).check(), versioned);
+    await running.put('b', one, undefined);
+    await assert.rejects(running.put('c', one, undefined), versioned);
+    assert.deepEqual((await running.get('a')).bytes, one);
+    await open({ ...options, allowVersioning: true }).put('c', one, undefined);
+  });
+
+  test('is repeated once the server is available', async () => {
+    const relay = resources.use(await Relay.start(await lastingPort()));
+    const archive = open({ endpoint: `http://${relay.address}` });
+    await archive.check();
+    await assert.rejects(archive.put('a', one, undefined), { code: 'ARCHIVE_UNAVAILABLE' });
+    relay.targetPort = Number(new URL(server.endpoint).port);
+    await until(() => archive.put('a', one, undefined).then(() => true));
+  });
+});
+
+describe('a read fails', () => {
+  const assertFails = (archive, message) => assert.rejects(archive.get('a'), { code: 'ARCHIVE_UNAVAILABLE', message });
+
+  test('if the bucket does not exist', () => assertFails(open({ bucket: 'missing' }), /bucket does not exist/));
+
+  test('with wrong or missing credentials', async (t) => {
+    const secret = process.env.AWS_SECRET_ACCESS_KEY;
+    t.after(() => Object.assign(process.env, { AWS_SECRET_ACCESS_KEY: secret }));
+    assert.equal(process.env.AWS_EC2_METADATA_DISABLED, 'true');
+    process.env.AWS_SECRET_ACCESS_KEY = 'wrong';
+    await assertFails(open(), /signature/);
+    delete process.env.AWS_SECRET_ACCESS_KEY;
+    await assertFails(open(), /Could not load credentials/);
+  });
+
+  test('if the object is too large', async () => {
+    await server.overwrite('large/a', new Uint8Array(maxObjectBytes + 100));
+    await assertFails(open({ prefix: 'large/' }), /more than 33554432 bytes/);
+  });
+
+  test('at its deadline if the response never ends, and closes the connection', async () => {
+    let isClosed = false;
+    const endpoint = await proxy((_, response) => {
+      const timer = setInterval(() => response.write('.'), 100);
+      return response.writeHead(200, { etag: '"1"' }).once('close', () => {
+        clearInterval(timer);
+        isClosed = true;
+      });
+    });
+    await assertFails(open({ endpoint }), /no response within 8 s/);
+    await until(() => isClosed);
+  });
+});

@@ -1,0 +1,98 @@
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Archive, Orphan, StoredObject } from './archive.ts';
+import { isArchiveFailure } from './archive-failure.ts';
+import { callArchive } from './call-archive.ts';
+import { noBytes, S3Bucket, type S3Options, type Write } from './s3-bucket.ts';
+import { checkBucket } from './s3-check.ts';
+
+/** How long S3 accepts a signed request, in milliseconds. */
+const signatureMs = 15 * 60_000;
+
+/** An archive in a bucket of S3. It writes only after the bucket has passed its check. */
+export class S3Archive implements Archive {
+  readonly #bucket: S3Bucket;
+  readonly #client: string;
+  readonly #clock: Clock;
+  readonly #closed = new AbortController();
+  #checked: Promise<void> | undefined;
+  /** Objects with a write that may still arrive. They are few, because a node repeats the same writes until they succeed. */
+  readonly #unconfirmed = new Set<string>();
+  /** Until then, writes that this node sent before its start may arrive, for any object. */
+  readonly #earlierWritesEndMs: number;
+
+  /** `client` tells the checks of different processes apart. */
+  constructor(options: S3Options, client: string, clock: Clock) {
+    this.#bucket = new S3Bucket(options);
+    this.#client = client;
+    this.#clock = clock;
+    this.#earlierWritesEndMs = clock.monotonicMs() + signatureMs;
+  }
+
+  async check(): Promise<void> {
+    await this.#requireChecked().catch((error: unknown) => {
+      if (!isArchiveFailure(error)) throw error;
+    });
+  }
+
+  put(name: string, bytes: Uint8Array, replaces: StoredObject | undefined): Promise<void> {
+    return this.#change(async (signal) => {
+      if (await this.#write(name, { bytes, replaces: replaces?.version }, signal)) return;
+      // To the caller, a tombstone is no object.
+      const found = replaces === undefined ? await this.#bucket.read(name, signal) : undefined;
+      if (found?.bytes.length === 0 && (await this.#write(name, { bytes, replaces: found.version }, signal))) return;
+      throw new Error(`${name} was changed by another node`);
+    });
+  }
+
+  async get(name: string): Promise<StoredObject | undefined> {
+    const found = await callArchive(this.#closed.signal, (signal) => this.#bucket.read(name, signal));
+    return found?.bytes.length === 0 ? undefined : found;
+  }
+
+  delete(name: string, read: StoredObject): Promise<void> {
+    return this.put(name, noBytes, read);
+  }
+
+  /** Gives the object a new version, so that S3 refuses writes that are still on their way. */
+  async purge(name: string): Promise<void> {
+    if (!this.#unconfirmed.has(name) && this.#clock.monotonicMs() >= this.#earlierWritesEndMs) return;
+    await this.#change(async (signal) => {
+      const found = await this.#bucket.read(name, signal);
+      // If this is refused, the version has changed too.
+      await this.#write(name, { bytes: found?.bytes ?? noBytes, replaces: found?.version }, signal);
+      this.#unconfirmed.delete(name);
+    });
+  }
+
+  /** Its writes are atomic, so it has none. */
+  async *orphans(): AsyncGenerator<Orphan> {}
+
+  async close(): Promise<void> {
+    this.#closed.abort();
+    this.#bucket.close();
+  }
+
+  async #change(run: (signal: AbortSignal) => Promise<void>): Promise<void> {
+    await this.#requireChecked();
+    await callArchive(this.#closed.signal, run);
+  }
+
+  /** Returns false if the object has another version. */
+  async #write(name: string, write: Write, signal: AbortSignal): Promise<boolean> {
+    this.#unconfirmed.add(name);
+    const written = await this.#bucket.write(name, write, signal);
+    if (written === undefined) return false;
+    this.#unconfirmed.delete(name);
+    // Versioning was turned on after the check.
+    if (written.isVersioned && !this.#bucket.options.allowVersioning) this.#checked = undefined;
+    return true;
+  }
+
+  #requireChecked(): Promise<void> {
+    this.#checked ??= checkBucket(this.#bucket, this.#client, this.#closed.signal).catch((error: unknown) => {
+      this.#checked = undefined;
+      throw error;
+    });
+    return this.#checked;
+  }
+}

@@ -1,0 +1,127 @@
+/**
+ * The layout of a bucket in S3. Each object starts with 16 random bytes, because its ETag, which is its version, depends only on its content. A deleted
+ * object is a *tombstone* with nothing after these bytes. So a key never returns to an earlier state, in which a delayed write could succeed.
+ */
+import { randomBytes } from 'node:crypto';
+import {
+  GetObjectCommand,
+  HeadObjectCommand,
+  NoSuchKey,
+  NotFound,
+  PutObjectCommand,
+  type PutObjectOutput,
+  S3Client,
+  S3ServiceException,
+} from '@aws-sdk/client-s3';
+import type { ArchiveConfig } from '@grapevine/shared/config/schema.ts';
+import { maxObjectBytes, type StoredObject } from './archive.ts';
+
+export type S3Options = NonNullable<ArchiveConfig['s3']>;
+
+export interface Write {
+  /** Empty for a tombstone. */
+  readonly bytes: Uint8Array;
+  /** The version that the key must have; undefined if it must not exist. */
+  readonly replaces: string | undefined;
+  /** A text that is stored beside the object until the next write. */
+  readonly label?: string;
+}
+
+export interface Written {
+  readonly version: string;
+  /** Whether the bucket keeps the version that was replaced. */
+  readonly isVersioned: boolean;
+}
+
+export const noBytes = new Uint8Array(0);
+const nonceBytes = 16;
+const labelKey = 'grapevine-label';
+/** Time after which a silent connection is given up, in milliseconds. It leaves a call enough time for another attempt. */
+const silenceMs = 3_000;
+
+/** Requests to one bucket. The library repeats each up to twice, and stops when `signal` is aborted. */
+export class S3Bucket {
+  readonly options: S3Options;
+  readonly #client: S3Client;
+
+  constructor(options: S3Options) {
+    const { endpoint, region } = options;
+    this.options = options;
+    this.#client = new S3Client({
+      ...(endpoint === undefined ? {} : { endpoint, forcePathStyle: true, region: 'us-east-1' }),
+      ...(region === undefined ? {} : { region }),
+      requestHandler: { connectionTimeout: silenceMs, socketTimeout: silenceMs },
+      // The signature covers what is written, and nodes verify what they read. Not all servers accept further checksums.
+      requestChecksumCalculation: 'WHEN_REQUIRED',
+      responseChecksumValidation: 'WHEN_REQUIRED',
+      // It would open a new connection for each large object.
+      expectContinueHeader: false,
+    });
+  }
+
+  /** Returns an object or a tombstone; undefined if the key does not exist. */
+  async read(name: string, abortSignal: AbortSignal): Promise<StoredObject | undefined> {
+    const found = await this.#get(name, abortSignal);
+    return found && { bytes: new Uint8Array(found.body.subarray(nonceBytes)), version: found.version };
+  }
+
+  /** Like `read`, but returns the label instead of the content. */
+  async describe(
+    name: string,
+    abortSignal: AbortSignal,
+  ): Promise<{ readonly version: string; readonly label: string | undefined } | undefined> {
+    const found = await this.#client
+      .send(new HeadObjectCommand(this.#placeOf(name)), { abortSignal })
+      .catch((error) => {
+        if (!(error instanceof NotFound)) throw error;
+      });
+    return found === undefined ? undefined : { version: writtenOf(found).version, label: found.Metadata?.[labelKey] };
+  }
+
+  /** Returns undefined if the key has another version. */
+  async write(name: string, { bytes, replaces, label }: Write, abortSignal: AbortSignal): Promise<Written | undefined> {
+    const body = Buffer.concat([randomBytes(nonceBytes), bytes]);
+    const command = new PutObjectCommand({
+      ...this.#placeOf(name),
+      ...(replaces === undefined ? { IfNoneMatch: '*' } : { IfMatch: replaces }),
+      ...(label === undefined ? {} : { Metadata: { [labelKey]: label } }),
+      Body: body,
+    });
+    try {
+      return writtenOf(await this.#client.send(command, { abortSignal }));
+    } catch (error) {
+      if (!(error instanceof S3ServiceException) || error.$metadata.httpStatusCode !== 412) throw error;
+      // An earlier attempt may have succeeded without a confirmation.
+      const found = error.$metadata.attempts === 1 ? undefined : await this.#get(name, abortSignal);
+      return found?.body.equals(body) === true ? found : undefined;
+    }
+  }
+
+  close(): void {
+    this.#client.destroy();
+  }
+
+  async #get(name: string, abortSignal: AbortSignal): Promise<(Written & { readonly body: Buffer }) | undefined> {
+    const found = await this.#client.send(new GetObjectCommand(this.#placeOf(name)), { abortSignal }).catch((error) => {
+      if (!(error instanceof NoSuchKey)) throw error;
+    });
+    if (found === undefined) return undefined;
+    const chunks: Uint8Array[] = [];
+    let length = 0;
+    for await (const chunk of found.Body as AsyncIterable<Uint8Array>) {
+      length += chunk.length;
+      if (length > nonceBytes + maxObjectBytes) throw new Error(`${name} has more than ${maxObjectBytes} bytes`);
+      chunks.push(chunk);
+    }
+    return { body: Buffer.concat(chunks), ...writtenOf(found) };
+  }
+
+  #placeOf(name: string): { readonly Bucket: string; readonly Key: string } {
+    return { Bucket: this.options.bucket, Key: `${this.options.prefix}${name}` };
+  }
+}
+
+function writtenOf({ ETag, VersionId = 'null' }: Pick<PutObjectOutput, 'ETag' | 'VersionId'>): Written {
+  if (ETag === undefined) throw new Error('its response has no ETag');
+  return { version: ETag, isVersioned: VersionId !== 'null' };
+}
