@@ -1,5 +1,6 @@
 import { pause } from '@grapevine/shared/cluster-client/pause.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import { readHeads } from '../../storage/store/head-record.ts';
 import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import type { GroupState } from '../core/group-state.ts';
 import type { GroupRules, Token } from '../core/records.ts';
@@ -81,9 +82,11 @@ export class DepthEstimate {
     let depth = 0;
     let cost = 0;
     try {
-      for await (const { isSkipped } of unsettledMessages(store, this.#state)) {
+      const sizes = new Map(readHeads(store).map(({ head }) => [head.origin, head.size]));
+      for await (const { origin, seq, isSkipped } of unsettledMessages(store, this.#state)) {
         cost += costPerMessage(this.#state);
-        if (isSkipped !== true && ++depth >= maxDepth) break;
+        // Later ones are among those that have arrived.
+        if (seq < (sizes.get(origin) ?? 0) && isSkipped !== true && ++depth >= maxDepth) break;
       }
       this.#counted = depth;
       this.#arrived -= arrivedBefore;
