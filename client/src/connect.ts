@@ -51,7 +51,7 @@ import { type SocketSource, Streams } from './transport/streams.ts';
 export { type ErrorCode, GrapevineError } from './client-error.ts';
 export type { MessageFilter } from './message-filter.ts';
 export type { OutboxStorage } from './publishing/outbox-storage.ts';
-export { JobRejected, RetryLater } from './queues/job.ts';
+export { JobCancelled, JobPostponed, JobRejected, JobTimedOut, RetryLater } from './queues/job.ts';
 export type { Topics } from './reading/selection.ts';
 export { topicSegment } from './topic-segment.ts';
 export type { TokenSource } from './transport/credentials.ts';

@@ -16,7 +16,10 @@ export interface Job<Body = unknown> extends Message<Body> {
    * the same author and idempotency key. `undefined` for messages without one.
    */
   readonly idempotencyKey: string | undefined;
-  /** Aborted when this worker has lost the job, for example because it had no connection for as long as a lease lasts. Another one gets it. */
+  /**
+   * Aborted when the job should stop. The reason is `JobCancelled`, `JobTimedOut`, or an error that says that this worker has lost the job, for
+   * example because it had no connection for as long as a lease lasts.
+   */
   readonly signal: AbortSignal;
 }
 
@@ -30,7 +33,7 @@ export class JobRejected extends Error {
  * each attempt.
  */
 export class RetryLater extends Error {
-  override readonly name = 'RetryLater';
+  override readonly name: string = 'RetryLater';
   readonly delayMs: number;
 
   /** Throws `RangeError` for delays of more than a day. */
@@ -41,4 +44,20 @@ export class RetryLater extends Error {
     }
     this.delayMs = Math.max(0, delayMs);
   }
+}
+
+/** Like `RetryLater`, but uses no attempt: for a job that has not failed, and only has to wait. */
+export class JobPostponed extends RetryLater {
+  override readonly name = 'JobPostponed';
+}
+
+/** The reason of `job.signal`, and the error of the attempt, when a job takes longer than `timeoutMs`. */
+export class JobTimedOut extends Error {
+  override readonly name = 'JobTimedOut';
+}
+
+/** The reason of `job.signal` when the job was cancelled. What its function returns or throws afterwards is ignored. */
+export class JobCancelled extends Error {
+  override readonly name = 'JobCancelled';
+  override readonly message = 'The job was cancelled.';
 }

@@ -12,6 +12,13 @@ export interface WorkOptions {
   readonly signal?: AbortSignal;
   /** Called when the lease of a job ends before the job does. The error says why, and what to do. Default: `console.warn`. */
   readonly onLeaseLost?: (error: Error, job: Job) => void;
+  /** Called with what a job has thrown, or `JobTimedOut`. Not for jobs that are postponed or cancelled. If it fails, `work` ends with its error. */
+  readonly onError?: (error: unknown, job: Job) => unknown;
+  /**
+   * Longest time for an attempt, in milliseconds. Then `job.signal` is aborted, the attempt fails, and the worker continues without waiting for
+   * the function. Default: none.
+   */
+  readonly timeoutMs?: number;
 }
 
 /** All workers of a group together get at most `jobs` in any `perMs` milliseconds. Every attempt counts. */
@@ -78,6 +85,8 @@ interface GroupFigures {
 
 /** How long calls about the group retry, in milliseconds: another node delivers it by then. */
 const callForMs = 30_000;
+/** Nodes extend no lease beyond this time, in milliseconds. */
+const maxJobMs = 43_200_000;
 
 /** The work queue of a group. */
 export class Queue {
@@ -146,7 +155,13 @@ export class Queue {
    */
   async work<Body = unknown>(
     handle: (job: Job<Body>) => unknown,
-    { concurrency = 1, signal, onLeaseLost = ({ message }) => console.warn(message) }: WorkOptions = {},
+    {
+      concurrency = 1,
+      signal,
+      onLeaseLost = ({ message }) => console.warn(message),
+      onError,
+      timeoutMs,
+    }: WorkOptions = {},
   ): Promise<void> {
     // Otherwise, every job would fail until it is a dead letter.
     if (typeof handle !== 'function') {
@@ -155,8 +170,11 @@ export class Queue {
     if (!(Number.isInteger(concurrency) && concurrency >= 1 && concurrency <= maxConcurrency)) {
       throw new RangeError(`Expected a concurrency from 1 to ${maxConcurrency}, found ${concurrency}.`);
     }
+    if (timeoutMs !== undefined && !(timeoutMs >= 1 && timeoutMs <= maxJobMs)) {
+      throw new RangeError(`Expected a timeoutMs from 1 to ${maxJobMs} (12 hours), found ${timeoutMs}.`);
+    }
     const signals = signal === undefined ? [this.#closed] : [this.#closed, signal];
-    const handlers = { handle: handle as (job: Job) => unknown, onLeaseLost };
+    const handlers = { handle: handle as (job: Job) => unknown, onLeaseLost, onError, timeoutMs };
     const stop = new AbortController();
     const cancels = signals.map((one) => whenAborted(one, () => stop.abort()));
     try {

@@ -7,6 +7,8 @@ export interface Settlement {
   readonly outcome: 'OUTCOME_DONE' | 'OUTCOME_RETRY' | 'OUTCOME_REJECT' | 'OUTCOME_RELEASE';
   readonly reason?: string;
   readonly delayMs?: number;
+  /** The retry uses no attempt. */
+  readonly postpone?: true;
 }
 
 /** What settlements need from their worker. */
@@ -73,9 +75,17 @@ export class Settlements {
     try {
       await callQueues(this.#api, 'Settle', { group: this.#group, settlements }, { retryForMs: settleForMs, onRetry });
     } catch (error) {
+      // Servers of release 0.2.0 refuse the whole call for an unknown member. There, a postponement uses an attempt.
+      if (isInvalid(error) && settlements.some(({ postpone }) => postpone)) {
+        await this.#send(settlements.map(({ postpone: _postpone, ...retry }) => retry));
+      }
       // After a long failure, the jobs go to other workers. This one continues when the connection is back.
-      if (!(error instanceof GrapevineError && error.retryable)) this.#worker.onError(error);
+      else if (!(error instanceof GrapevineError && error.retryable)) this.#worker.onError(error);
     }
     this.#isRateLimited = false;
   }
+}
+
+function isInvalid(error: unknown): boolean {
+  return error instanceof GrapevineError && (error.code === 'INVALID_ARGUMENT' || error.code === 'BAD_REQUEST');
 }

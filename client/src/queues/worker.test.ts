@@ -22,7 +22,7 @@ function workerWith(t, respond, handle, token = 'token', concurrency = 1) {
   const calls = { Lease: 0, Extend: 0, Settle: 0 };
   const fetch = (url, { signal }) => {
     const method = url.replace(/^.*\//, '');
-    const body = respond(method, ++calls[method]);
+    const body = method === 'WaitForCancellations' ? stalls : respond(method, ++calls[method]);
     if (body !== stalls)
       return Promise.resolve(body).then((json) => Response.json(json, { status: json.status ?? 200 }));
     return new Promise((_resolve, reject) => signal.addEventListener('abort', () => reject(signal.reason)));
@@ -172,7 +172,7 @@ test('a worker with the highest concurrency leases while it settles, and keeps a
     const { count, receipts } = JSON.parse(body);
     if (url.endsWith('Lease'))
       return Response.json({ jobs: Array.from({ length: count }, () => jobOf(`${++leased}`)) });
-    if (url.endsWith('Settle')) return new Promise(() => {});
+    if (!url.endsWith('Extend')) return new Promise(() => {});
     extended.push(receipts);
     return Response.json({ leaseMs: receipts.map((receipt) => (receipt === '200' ? 0 : 30_000)) });
   };

@@ -1,8 +1,10 @@
 import { type MessageData, messageFrom } from '../message.ts';
 import type { Api } from '../transport/api.ts';
+import { handleWithin, settlementAfter } from './attempt.ts';
+import { CancellationWatch } from './cancellation-watch.ts';
 import { HeldLeases } from './held-leases.ts';
-import { type Job, JobRejected, RetryLater } from './job.ts';
-import { callQueues, jobsPerCall } from './queue-call.ts';
+import { type Job, JobCancelled, JobPostponed } from './job.ts';
+import { callQueues, jobsPerCall, waitMs } from './queue-call.ts';
 import { type Settlement, Settlements } from './settlements.ts';
 import { LateSuccesses } from './worker-late-successes.ts';
 
@@ -16,18 +18,17 @@ interface JobData {
   readonly idempotencyKey?: string;
 }
 
-/** The functions of the application. */
+/** The functions of the application, and how long `handle` may take. */
 export interface JobHandlers {
   readonly handle: (job: Job) => unknown;
   readonly onLeaseLost: (error: Error, job: Job) => void;
+  readonly onError: ((error: unknown, job: Job) => unknown) | undefined;
+  readonly timeoutMs: number | undefined;
 }
 
 export const maxConcurrency = jobsPerCall;
-/** How long the server waits for a job before it responds, in milliseconds. Below the limits of proxies on the way. */
-const waitMs = 20_000;
 /** If there are jobs, the server responds within this time, in milliseconds. */
 const jobsWithinMs = 1_000;
-const maxReasonLength = 200;
 
 /** Leases the jobs of a group, runs them, extends their leases meanwhile and settles them. */
 export class Worker {
@@ -38,6 +39,7 @@ export class Worker {
   readonly #stop: AbortController;
   readonly #lateSuccesses = new LateSuccesses();
   readonly #leases: HeldLeases;
+  readonly #cancellations: CancellationWatch;
   readonly #settlements: Settlements;
   /** Jobs whose function has not returned yet. The others only wait for their settlement. */
   #active = 0;
@@ -53,6 +55,7 @@ export class Worker {
     this.#concurrency = concurrency;
     this.#stop = stop;
     this.#leases = new HeldLeases(api, group);
+    this.#cancellations = new CancellationWatch(api, group);
     this.#settlements = new Settlements(api, group, {
       others: () => this.#others(),
       isAhead: () => !this.#hasKeys && this.#leases.size > concurrency,
@@ -79,6 +82,7 @@ export class Worker {
     }
     while (this.#leases.size > 0) await this.#change();
     this.#leases.stop();
+    this.#cancellations.stop();
     if (this.#failure !== undefined) throw this.#failure;
   }
 
@@ -120,42 +124,51 @@ export class Worker {
 
   async #process({ message, receipt, fencingToken, attempt, leaseMs, idempotencyKey }: JobData): Promise<void> {
     this.#active++;
-    const lost = new AbortController();
+    const abort = new AbortController();
     const job = {
       ...messageFrom(message),
       text: message.body,
       attempt,
       fencingToken: BigInt(fencingToken),
       idempotencyKey: idempotencyKey || undefined,
-      signal: lost.signal,
+      signal: abort.signal,
     };
     this.#hasKeys ||= job.key !== undefined;
-    this.#leases.add(receipt, leaseMs, () => this.#lose(job, lost));
+    this.#leases.add(receipt, leaseMs, () => this.#lose(job, abort));
+    this.#cancellations.add(job, abort);
+    const { handle, onError, timeoutMs } = this.#handlers;
     let settlement: Settlement = { receipt, outcome: 'OUTCOME_DONE' };
     try {
-      if (!this.#lateSuccesses.take(job)) await this.#handlers.handle(job);
+      if (!this.#lateSuccesses.take(job)) {
+        await (timeoutMs === undefined ? handle(job) : handleWithin(timeoutMs, handle, job, abort));
+      }
     } catch (error) {
-      const outcome = error instanceof JobRejected ? 'OUTCOME_REJECT' : 'OUTCOME_RETRY';
-      const reason = reasonFor(error);
-      const delay = error instanceof RetryLater ? { delayMs: Math.round(error.delayMs) } : {};
-      settlement = { receipt, outcome, reason, ...delay };
+      settlement = settlementAfter(error, receipt);
+      if (!(error instanceof JobPostponed || isCancelled(job))) void this.#report(() => onError?.(error, job));
     }
     this.#active--;
+    this.#cancellations.delete(job);
     this.#leases.finish(receipt);
-    if (lost.signal.aborted && settlement.outcome === 'OUTCOME_DONE') this.#lateSuccesses.add(job);
+    if (job.signal.aborted && !isCancelled(job) && settlement.outcome === 'OUTCOME_DONE') this.#lateSuccesses.add(job);
     this.#settlements.add(settlement);
     this.#changed();
   }
 
-  #lose(job: Job, lost: AbortController): void {
+  #lose(job: Job, abort: AbortController): void {
+    if (isCancelled(job)) return;
     const error = new Error(
       `The lease of the job ${job.id} of ${this.#group} ended before the job did, so another worker may repeat it. If the job blocks its ` +
         'thread, the lease cannot be extended: move that work to a worker thread or an asynchronous child process, or raise ' +
         'node.queues.leaseMs. Otherwise, check the connection to the cluster.',
     );
-    lost.abort(error);
+    abort.abort(error);
+    void this.#report(() => this.#handlers.onLeaseLost(error, job));
+  }
+
+  /** Calls a listener of the application. If that fails, `work` ends with its error. */
+  async #report(listener: () => unknown): Promise<void> {
     try {
-      this.#handlers.onLeaseLost(error, job);
+      await listener();
     } catch (thrown) {
       this.#fail(thrown);
     }
@@ -163,7 +176,7 @@ export class Worker {
 
   /** Jobs often end together, for example with one response of a database. This lets them share calls. */
   async #others(): Promise<void> {
-    if (this.#active > 0) await new Promise((resolve) => setTimeout(resolve));
+    if (this.#active > 0) await new Promise((resolve) => setTimeout(resolve, 0));
   }
 
   #fail(error: unknown): void {
@@ -184,18 +197,6 @@ export class Worker {
   }
 }
 
-/** Why a job failed. The server refuses half characters, and with them the settlements of other jobs in the same call. */
-function reasonFor(error: unknown): string {
-  // The message of `fetch` says nothing without its cause.
-  const cause = error instanceof AggregateError ? error.errors[0] : error instanceof Error ? error.cause : undefined;
-  const text = cause === undefined ? textOf(error) : `${textOf(error)}: ${textOf(cause)}`;
-  return text.slice(0, maxReasonLength).replace(/[\uD800-\uDFFF]/gu, '\uFFFD');
-}
-
-/** Anything can be thrown, and some objects cannot be converted to a text. */
-function textOf(thrown: unknown): string {
-  if (typeof thrown !== 'object' || thrown === null) return String(thrown);
-  const { message, name } = thrown as Readonly<Record<string, unknown>>;
-  const text = [message, name].find((one): one is string => typeof one === 'string' && one !== '');
-  return text ?? 'an object without a message';
+function isCancelled({ signal }: Job): boolean {
+  return signal.reason instanceof JobCancelled;
 }

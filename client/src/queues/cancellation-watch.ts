@@ -1,0 +1,78 @@
+import type { Api } from '../transport/api.ts';
+import { pause } from '../transport/retry.ts';
+import { type Job, JobCancelled } from './job.ts';
+import { callQueues, waitMs } from './queue-call.ts';
+
+interface Cancellation {
+  readonly id: string;
+  /** Higher than that of the deliveries that it ends, and than those of earlier cancellations. */
+  readonly fencingToken: string;
+}
+
+/** Jobs that end within this time cause no request, in milliseconds. */
+const shortJobMs = 500;
+
+/** Aborts the running jobs of a worker when they are cancelled. One long poll serves all of them. */
+export class CancellationWatch {
+  readonly #api: Api;
+  readonly #group: string;
+  /** Oldest first. */
+  readonly #running = new Map<Job, AbortController>();
+  readonly #stop = new AbortController();
+  #isWatching = false;
+  #after = '0';
+
+  constructor(api: Api, group: string) {
+    this.#api = api;
+    this.#group = group;
+  }
+
+  add(job: Job, abort: AbortController): void {
+    this.#running.set(job, abort);
+    // It ends with an error when the worker stops.
+    if (!this.#isWatching) this.#watch().catch(() => undefined);
+  }
+
+  delete(job: Job): void {
+    this.#running.delete(job);
+  }
+
+  stop(): void {
+    this.#stop.abort();
+  }
+
+  async #watch(): Promise<void> {
+    this.#isWatching = true;
+    for (let [oldest] = this.#running.keys(); oldest !== undefined; [oldest] = this.#running.keys()) {
+      await pause(shortJobMs, this.#stop.signal);
+      while (this.#running.has(oldest)) await this.#poll();
+    }
+    this.#isWatching = false;
+  }
+
+  async #poll(): Promise<void> {
+    const endMs = Date.now() + waitMs;
+    const cancellations = await this.#next();
+    for (const { id, fencingToken } of cancellations) {
+      this.#after = fencingToken;
+      for (const [job, abort] of this.#running) {
+        // A replay delivers the job again, with a higher token.
+        if (job.id === id && job.fencingToken < BigInt(fencingToken)) abort.abort(new JobCancelled());
+      }
+    }
+    // Servers of release 0.2.0 respond immediately.
+    if (cancellations.length === 0) await pause(Math.max(0, Math.min(waitMs, endMs - Date.now())), this.#stop.signal);
+  }
+
+  /** Errors do not end the worker: a cancelled job also loses its lease at the next extension. */
+  async #next(): Promise<readonly Cancellation[]> {
+    const body = { group: this.#group, after: this.#after, waitMs };
+    const options = { signal: this.#stop.signal, retryForMs: waitMs, isLongPoll: true };
+    try {
+      const response = await callQueues(this.#api, 'WaitForCancellations', body, options);
+      return (response as { cancellations?: Cancellation[] }).cancellations ?? [];
+    } catch {
+      return [];
+    }
+  }
+}
