@@ -1,4 +1,5 @@
 import type { Endpoint } from './endpoint.ts';
+import { auditEndpoints } from './routes/audit.ts';
 import { consistencyEndpoints } from './routes/consistency.ts';
 import { deadLetterEndpoints } from './routes/dead-letters.ts';
 import { jobEndpoints } from './routes/jobs.ts';
@@ -31,5 +32,6 @@ export const endpoints: readonly Endpoint[] = [
   ...jobEndpoints,
   ...deadLetterEndpoints,
   ...revocationEndpoints,
+  ...auditEndpoints,
   ...consistencyEndpoints,
 ];

@@ -15,7 +15,9 @@ import { traceRequests } from '@grapevine/shared/telemetry/tracing/trace-request
 import type { Tracing } from '@grapevine/shared/telemetry/tracing/tracing.ts';
 import type { Logger } from 'pino';
 import type { Registry } from 'prom-client';
+import { auditService } from './audit/service.ts';
 import { clusterService } from './cluster/service.ts';
+import { Audit } from './generated/grapevine/v1/audit_pb.ts';
 import { Cluster } from './generated/grapevine/v1/cluster_pb.ts';
 import { Messages } from './generated/grapevine/v1/messages_pb.ts';
 import { Presence as PresenceService } from './generated/grapevine/v1/presence_pb.ts';
@@ -70,7 +72,7 @@ export interface RpcServer {
 export function createRpcServer(ports: ServerPorts): RpcServer {
   const { cluster, verifier, clock, logger, registry, limits } = ports;
   const publicServices = new Set([Health.typeName, ServerReflection.typeName]);
-  const ownServices = [Messages, Queues, PresenceService, Revocations, Cluster];
+  const ownServices = [Messages, Queues, PresenceService, Revocations, Audit, Cluster];
   const services = new Set(ownServices.map(({ typeName }) => typeName));
   const serveCall = rpcHandler({
     routes: (router) => {
@@ -79,6 +81,7 @@ export function createRpcServer(ports: ServerPorts): RpcServer {
         .service(Queues, queuesService({ ...ports, ...limits }))
         .service(PresenceService, presenceService({ ...ports, ...limits }))
         .service(Revocations, revocationsService(cluster))
+        .service(Audit, auditService(cluster))
         .service(Cluster, clusterService(cluster))
         .service(Health, healthService({ ...ports, services }))
         .service(ServerReflection, reflectionService([...ownServices, Health, ServerReflection]));

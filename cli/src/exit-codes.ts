@@ -6,6 +6,8 @@ export const exitCodes = {
   failed: 1,
   /** The gateway or a node was unreachable. */
   unreachable: 2,
+  /** Only for `audit`: all nodes responded, and one lacks entries that the previous audit saw. */
+  behind: 3,
   /** The command line is wrong (EX_USAGE of sysexits(3)). */
   usage: 64,
 } as const;

@@ -4,6 +4,7 @@ import { Command, CommanderError } from 'commander';
 import { exitCodeOf } from './calls/gateway-errors.ts';
 import { CommandError } from './command-error.ts';
 import { addApiKey } from './commands/api-key.ts';
+import { addAudit } from './commands/audit/audit.ts';
 import { addCompare } from './commands/compare.ts';
 import { addCompletion } from './commands/completion.ts';
 import { addConfig } from './commands/config.ts';
@@ -99,6 +100,7 @@ Examples:
   addStatus(program, context, setExitCode);
   addCompare(program, context, setExitCode);
   addVerify(program, context, setExitCode);
+  addAudit(program, context, setExitCode);
   addFsck(program, context, setExitCode);
   addRepair(program, context, setExitCode);
   addForget(program, context);

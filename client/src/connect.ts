@@ -8,6 +8,7 @@
  * ```
  */
 
+import { Audit, type AuditNode, type LogHead } from './audit.ts';
 import { errorFrom, type GrapevineError } from './client-error.ts';
 import { documents } from './documents.ts';
 import { draftOf, isBlob, type Message, type PublishOptions, readDraft } from './message.ts';
@@ -58,12 +59,15 @@ export type { TokenSource } from './transport/credentials.ts';
 export type { User } from './transport/user.ts';
 export { userKey } from './user-key.ts';
 export type {
+  Audit,
+  AuditNode,
   CountOptions,
   Erasure,
   GroupReport,
   GroupSettings,
   Job,
   LiveMessage,
+  LogHead,
   Member,
   Message,
   MessageCount,
@@ -267,6 +271,11 @@ export class Grapevine {
   async proof(id: string): Promise<unknown> {
     const data = await this.#api.graphql<{ inclusionProof: unknown }>(documents.proof, { id }, this.#call(undefined));
     return data.inclusionProof;
+  }
+
+  /** Signed heads and consistency proofs of single nodes, for `auditLogs` of `grapevine/verifier`. */
+  get audit(): Audit {
+    return new Audit(this.#api);
   }
 
   /** Sends a small JSON value that is not stored, such as "is typing". The current readers of the topic get it at most once. */

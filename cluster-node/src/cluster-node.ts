@@ -1,4 +1,5 @@
 import { EventEmitter } from 'node:events';
+import type { Checkpoint } from '@grapevine/shared/contracts/audit.ts';
 import { encodeToken, type Vector } from '@grapevine/shared/contracts/consistency-token.ts';
 import type { MissingLog } from '@grapevine/shared/contracts/forget.ts';
 import type {
@@ -19,6 +20,7 @@ import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import { release } from '@grapevine/shared/process/release.ts';
 import type { Logger } from 'pino';
 import type { Admission } from './admission.ts';
+import { signCheckpoint } from './integrity/checkpoint.ts';
 import type { Repairs } from './integrity/damage/repairs.ts';
 import type { Scrubber } from './integrity/damage/scrubber.ts';
 import type { ForkWatch } from './integrity/forks/fork-watch.ts';
@@ -237,6 +239,10 @@ export class ClusterNode implements NodeFacade, Stoppable {
 
   head(origin: string): SignedHead | undefined {
     return this.replica.flushed.head(origin);
+  }
+
+  checkpoint(head: SignedHead): Checkpoint {
+    return signCheckpoint(head, this.#parts.ports.signer);
   }
 
   root(): RootResponse {

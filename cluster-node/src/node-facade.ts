@@ -1,3 +1,4 @@
+import type { Checkpoint } from '@grapevine/shared/contracts/audit.ts';
 import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
 import type { MissingLog } from '@grapevine/shared/contracts/forget.ts';
 import type {
@@ -53,6 +54,8 @@ export interface NodeFacade {
   heads(): HeadsResponse;
   /** Returns the newest flushed head of an origin. Undefined if this node has no entries of it. */
   head(origin: string): SignedHead | undefined;
+  /** Signs a flushed head of any log as a C2SP checkpoint, with this node's key. */
+  checkpoint(head: SignedHead): Checkpoint;
   root(): RootResponse;
   /** Reports damaged data that a read found. The node examines it, takes it out of service and repairs it. */
   suspect(damage: DataDamage): void;

@@ -10,12 +10,6 @@ export function checkFileNames(tree: SourceTree): string[] {
     .map((path) => `${path}: this name does not describe the content; name the file after its job`);
 }
 
-/** Files that no other file of the project uses, and why they exist. */
-const forOthers: ReadonlyMap<string, string> = new Map([
-  ['shared/src/verifier/verify-consistency.ts', 'clients use it to check that a log has only grown'],
-  ['shared/src/merkle/thex-tree.ts', 'the format in which trees are exchanged with other programs'],
-]);
-
 /** Every file is used by another one. Tests beside the source do not count, because they would keep unused code. */
 export function checkDeadFiles(tree: SourceTree): string[] {
   const used = new Set<string>();
@@ -26,7 +20,7 @@ export function checkDeadFiles(tree: SourceTree): string[] {
     }
   }
   return [...tree.keys()]
-    .filter((path) => /\.tsx?$/.test(path) && !/\.test\.ts$/.test(path) && !used.has(path) && !forOthers.has(path))
+    .filter((path) => /\.tsx?$/.test(path) && !/\.test\.ts$/.test(path) && !used.has(path))
     .filter((path) => !isStarted(path, tree))
     .map((path) => `${path}: nothing uses it; remove it`);
 }

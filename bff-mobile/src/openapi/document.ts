@@ -15,6 +15,7 @@ const tags = [
   { name: 'schemas', description: 'JSON Schemas that messages must match.' },
   { name: 'revocations', description: 'Credentials that all gateways reject.' },
   { name: 'queues', description: 'Work queues: why messages wait, and what to do about it.' },
+  { name: 'audit', description: 'Signed heads, and proofs that logs have only grown.' },
   { name: 'cluster', description: 'For operators.' },
 ];
 

@@ -16,7 +16,7 @@ const verdicts: Readonly<Record<ConsistencyVerdict, Verdict>> = {
   forked: Verdict.FORKED,
   unreachable: Verdict.UNREACHABLE,
 };
-const memberStates: Readonly<Record<MemberStateName, MemberState>> = {
+export const memberStates: Readonly<Record<MemberStateName, MemberState>> = {
   alive: MemberState.ALIVE,
   suspect: MemberState.SUSPECT,
   dead: MemberState.DEAD,

@@ -2,6 +2,7 @@ import { type ConnectError, createContextKey, type HandlerContext } from '@conne
 import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
 import { type OperationName, scopesOf } from '@grapevine/shared/contracts/operations.ts';
 import { requireScope } from '@grapevine/shared/identity/identity.ts';
+import type { Scope } from '@grapevine/shared/identity/scopes.ts';
 
 /** A call from the arrival of its request until the end of the response. */
 export interface RpcCall {
@@ -20,9 +21,14 @@ export const callKey = createContextKey<RpcCall>({ requestId: undefined, cut: ()
 
 /** Returns the caller. Throws `FORBIDDEN` unless it has the scope of `operation`, for all topics or for some. */
 export function callerOf(context: HandlerContext, operation: OperationName): Caller {
+  return callerWith(context, scopesOf(operation));
+}
+
+/** Returns the caller. Throws `FORBIDDEN` unless it has one of these scopes. */
+export function callerWith(context: HandlerContext, scopes: readonly Scope[]): Caller {
   const { caller } = context.values.get(callKey);
   if (caller === undefined) throw new Error('The identity of the caller was not verified.');
-  requireScope(caller.identity, ...scopesOf(operation));
+  requireScope(caller.identity, ...scopes);
   return caller;
 }
 

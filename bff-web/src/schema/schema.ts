@@ -12,6 +12,7 @@ import './message-seen.ts';
 import './signal.ts';
 import './presence.ts';
 import './cluster.ts';
+import './audit.ts';
 import './forget.ts';
 import './repair.ts';
 import './revocation.ts';

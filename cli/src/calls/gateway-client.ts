@@ -1,3 +1,4 @@
+import { Audit } from '@grapevine/client/audit.ts';
 import type { SelectionQueries } from '@grapevine/client/reading/selection.ts';
 import { Subscriptions } from '@grapevine/client/reading/subscriptions.ts';
 import { Api, type Call } from '@grapevine/client/transport/api.ts';
@@ -59,6 +60,11 @@ export class GatewayClient {
   async call<T>(schema: z.ZodType<T>, call: Call): Promise<T> {
     const body = await this.#api().call(call, once).catch(this.#fail);
     return parseInput(schema, body, `the response of ${call.path}`, 'UPSTREAM_FAILED');
+  }
+
+  /** Runs `use` with the library's calls for auditors. */
+  audit<T>(use: (source: Audit) => Promise<T>): Promise<T> {
+    return use(new Audit(this.#api())).catch(this.#fail);
   }
 
   /** Yields the events of a feed (see `Feed` of the library) until `signal` aborts, each once, also after an outage. */

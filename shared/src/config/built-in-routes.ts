@@ -1,3 +1,4 @@
+import { auditScopes } from '../contracts/audit.ts';
 import { operations } from '../contracts/operations.ts';
 import type { RouteInput } from './route-schema.ts';
 
@@ -12,7 +13,7 @@ const startPage: Pick<RouteInput, 'redirect' | 'scopes' | 'methods'> = {
 const publishers = [...operations.publish.scope];
 const jobReaders = [...operations.readJobs.scope];
 const revokers = { read: [...operations.listRevocations.scope], write: [...operations.revoke.scope] };
-const webUsers = [operations.readPage.scope, ...publishers, 'cluster:revoke' as const];
+const webUsers = [operations.readPage.scope, ...publishers, 'cluster:revoke' as const, 'cluster:audit' as const];
 const schemaUsers = [...operations.readSchema.scope];
 /** Each field of the GraphQL schema also requires its own scope. */
 const webApi: RouteInput = {
@@ -128,6 +129,7 @@ export const builtInRoutes: RouteInput[] = [
   schemasApi,
   { ...schemasApi, name: 'mobile-schema', path: '/mobile/v1/schemas/{pattern}/**' },
   { ...mobileCalls, name: 'mobile-revocations', path: '/mobile/v1/revocations', scopes: revokers },
+  { ...mobileCalls, name: 'mobile-audit', path: '/mobile/v1/audit/**', scopes: [...auditScopes] },
   queuesApi,
   {
     ...queuesApi,
@@ -151,6 +153,7 @@ export const builtInRoutes: RouteInput[] = [
   calls('service-join', '/grapevine.v1.Presence/Join', publishers),
   calls('service-presence', '/grapevine.v1.Presence/**', operations.readPage.scope),
   calls('service-revocations', '/grapevine.v1.Revocations/**', revokers),
+  calls('service-audit', '/grapevine.v1.Audit/**', [...auditScopes]),
   calls('service-cluster', '/grapevine.v1.Cluster/**', operations.heads.scope),
   calls('service-health', '/grpc.health.v1.Health/**', 'public'),
   calls('service-reflection', '/grpc.reflection.v1.ServerReflection/**', 'public'),

@@ -7,6 +7,7 @@ import { z } from 'zod';
 import { parseInput } from '../http/parse.ts';
 import type { Scope } from '../identity/scopes.ts';
 import { maxDepth } from '../merkle/locate-difference.ts';
+import { checkpointSchema } from './audit.ts';
 import { forgetRequestSchema, forgetResponseSchema } from './forget.ts';
 import { hashSchema, originSchema } from './identifiers.ts';
 import * as jobs from './job-api.ts';
@@ -373,8 +374,15 @@ const clusterOperations = {
   members: { ...ofNode, path: '/v1/members', response: api.membersResponseSchema, node: 'any' },
   /** The root over all logs, and a token that covers them. */
   root: { ...ofNode, path: '/v1/root', response: api.rootResponseSchema, node: 'any' },
-  /** The heads of all logs, which are enough to compare two nodes. */
-  heads: { ...ofNode, path: '/v1/heads', response: api.headsResponseSchema },
+  /** The heads of all logs, which are enough to compare two nodes. The query selects a page of them; nodes of release 0.2.0 reject it. */
+  heads: {
+    ...ofNode,
+    path: '/v1/heads',
+    query: z.strictObject({ after: originSchema.optional(), limit: sizeParameter.optional() }),
+    response: api.headsResponseSchema,
+  },
+  /** The newest head of a log as a C2SP checkpoint, which the node signs with its own key. */
+  checkpoint: { ...ofLog, path: '/v1/origins/:id/checkpoint', response: checkpointSchema },
   /** The root over the first `size` entries of a log. `peaks` adds the roots of its complete subtrees, largest first. */
   originRoot: {
     ...ofLog,

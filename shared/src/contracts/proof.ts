@@ -5,7 +5,7 @@ import { hashSchema, originSchema } from './identifiers.ts';
 import { signedHeadSchema } from './node-api.ts';
 
 /** A tree of 2^48 leaves has 48 levels. A consistency proof has one more hash, for the subtree at which it starts. */
-const pathSchema = z.array(hashSchema).max(49);
+export const pathSchema = z.array(hashSchema).max(49);
 
 /** Proves that a message is in its origin's signed log, without trust in the node. */
 export const messageProofSchema = z.object({
@@ -32,3 +32,7 @@ export const consistencyProofSchema = z.object({
   path: pathSchema,
 });
 export type ConsistencyProof = z.infer<typeof consistencyProofSchema>;
+
+/** Like a consistency proof, but its path leads to `root`, which the newer log had at the size of the older head, and which is not that head's. */
+export const forkProofSchema = consistencyProofSchema.extend({ root: hashSchema });
+export type ForkProof = z.infer<typeof forkProofSchema>;

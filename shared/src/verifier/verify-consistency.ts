@@ -1,5 +1,5 @@
-/** Verifies on the reader's own machine that a log only grew between two signed heads. */
-import { consistencyProofSchema } from '../contracts/proof.ts';
+/** Verifies on the reader's own machine that a log only grew between two signed heads, or that it did not. */
+import { type ConsistencyProof, consistencyProofSchema, forkProofSchema } from '../contracts/proof.ts';
 import { fromHex } from '../log/bytes.ts';
 import type { SignedHead } from '../log/head.ts';
 import { nobleTreeHash as hash } from '../merkle/tree-hash.ts';
@@ -14,34 +14,52 @@ export interface ProvenGrowth {
   readonly newer: SignedHead;
 }
 
+/** The origin of these heads has signed two histories that differ within the first `older.size` entries. */
+export type ProvenFork = ProvenGrowth;
+
 /**
- * Verifies `{older, newer, path}`: two heads of one origin, and the path of `GET /v1/origins/:id/consistency`. Never throws.
+ * Verifies `{older, newer, path}`: two heads of one origin, and the path of a consistency proof. Never throws.
  * If the proof is invalid, the result names the first step that failed:
  * - `document`: the document has another form.
  * - `position`: the heads are not of the same origin, or not in this order.
  * - `public-key`, `signature`: a head is not signed by its origin.
- * - `path`: the newer log does not begin with the older one. Since both heads are signed, they prove a fork.
+ * - `path`: the path is wrong, or the newer log does not begin with the older one. `verifyForkProof` tells these apart.
  */
 export function verifyConsistencyProof(document: unknown): ProvenGrowth | Refused {
   return refusable(() => {
     const proof = requireDocument(consistencyProofSchema, document);
-    const [older, newer] = [signedHeadOf(proof.older), signedHeadOf(proof.newer)];
-    if (older.origin !== newer.origin) {
-      throw new Refusal('position', `Expected heads of one origin, found ${older.origin} and ${newer.origin}.`);
-    }
-    if (older.size > newer.size) {
-      throw new Refusal('position', `Expected a newer head of ${older.size} entries or more, found ${newer.size}.`);
-    }
-    requireSigned(older, 'older head');
-    requireSigned(newer, 'newer head');
-    const path = proof.path.map(fromHex);
-    const [from, to, fromRoot, toRoot] = [older.size, newer.size, older.root, newer.root];
-    if (!verifyConsistency({ hash, from, to, path, fromRoot, toRoot })) {
-      throw new Refusal(
-        'path',
-        `The path does not prove that the log of ${to} entries begins with the one of ${from}.`,
-      );
-    }
-    return { valid: true, older, newer };
+    return requirePrefix(proof, proof.older.root);
   });
+}
+
+/**
+ * Verifies `{older, newer, root, path}`, the evidence of a fork: the newer log provably had `root` at the size of the older head, which has another
+ * root. Only the key of the origin can produce such evidence. Never throws, and has the steps of `verifyConsistencyProof`.
+ */
+export function verifyForkProof(document: unknown): ProvenFork | Refused {
+  return refusable(() => {
+    const proof = requireDocument(forkProofSchema, document);
+    const proven = requirePrefix(proof, proof.root);
+    if (proof.root !== proof.older.root) return proven;
+    throw new Refusal('path', 'The path proves that the newer log begins with the older one, so there is no fork.');
+  });
+}
+
+/** Throws a `Refusal` unless both heads are signed, and the newer log had `root` at the size of the older one. */
+function requirePrefix(proof: ConsistencyProof, root: string): ProvenGrowth {
+  const [older, newer] = [signedHeadOf(proof.older), signedHeadOf(proof.newer)];
+  if (older.origin !== newer.origin) {
+    throw new Refusal('position', `Expected heads of one origin, found ${older.origin} and ${newer.origin}.`);
+  }
+  if (older.size > newer.size) {
+    throw new Refusal('position', `Expected a newer head of ${older.size} entries or more, found ${newer.size}.`);
+  }
+  requireSigned(older, 'older head');
+  requireSigned(newer, 'newer head');
+  const path = proof.path.map(fromHex);
+  const [from, to, fromRoot, toRoot] = [older.size, newer.size, fromHex(root), newer.root];
+  if (!verifyConsistency({ hash, from, to, path, fromRoot, toRoot })) {
+    throw new Refusal('path', `The path does not prove that the log of ${to} entries begins with the one of ${from}.`);
+  }
+  return { valid: true, older, newer };
 }

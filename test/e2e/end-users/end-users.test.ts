@@ -41,11 +41,13 @@ const uses = {
   },
   isForbidden: {
     GraphQL: `cluster clusterChanged messageSeen forget repair setMessageSchema removeMessageSchema queueGroup queueGroups
-      unsettledMessages deadLetters defineQueueGroup removeQueueGroup replayQueueGroup redriveDeadLetters revoke revocations`,
+      unsettledMessages deadLetters defineQueueGroup removeQueueGroup replayQueueGroup redriveDeadLetters revoke revocations
+      auditNodes signedHeads consistencyProof checkpoint`,
     REST: `getConsistency setSchema removeSchema listGroups inspectGroup defineGroup removeGroup replayGroup listDeadLetters
-      redriveDeadLetters revoke listRevocations`,
+      redriveDeadLetters revoke listRevocations listAuditNodes listHeads getConsistencyProof getCheckpoint`,
     gRPC: `Cluster/Consistency Cluster/Compare Queues/Define Queues/Remove Queues/Lease Queues/Settle Queues/Extend Queues/Work
-      Queues/ReportProgress Queues/Inspect Queues/Replay Queues/ListGroups Revocations/Revoke Revocations/ListRevocations`,
+      Queues/ReportProgress Queues/Inspect Queues/Replay Queues/ListGroups Revocations/Revoke Revocations/ListRevocations
+      Audit/ListNodes Audit/ListHeads Audit/GetConsistencyProof Audit/GetCheckpoint`,
   },
 };
 

@@ -46,7 +46,7 @@ export class MixedCluster implements AsyncDisposable {
   async run(name: string, checkout: string): Promise<void> {
     const plan = this.#plans.find((one) => one.name === name);
     assert.ok(plan !== undefined, `the cluster has no ${name}`);
-    await this.#stop(name);
+    await this.stop(name);
     const command = plan.service === 'cluster-node' ? 'node' : plan.service;
     const { child, ended } = spawnGrapevine([command], plan.environment, checkout);
     this.#running.set(name, { child, ended });
@@ -59,7 +59,7 @@ export class MixedCluster implements AsyncDisposable {
     assert.equal(child.exitCode, null, this.errors.join('\n'));
   }
 
-  async #stop(name: string): Promise<void> {
+  async stop(name: string): Promise<void> {
     const running = this.#running.get(name);
     if (running === undefined) return;
     running.child.kill('SIGTERM');

@@ -1,3 +1,4 @@
+import { headsAfter } from '@grapevine/shared/contracts/audit.ts';
 import { emptyRoot, type TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { NodeFacade } from '../../node-facade.ts';
 import type { Handlers } from '../dispatcher.ts';
@@ -7,9 +8,13 @@ import { requireLog } from './require-log.ts';
 export function logHandlers(
   service: NodeFacade,
   treeHash: TreeHash,
-): Handlers<'heads' | 'root' | 'originRoot' | 'proveConsistency' | 'subtree'> {
+): Handlers<'heads' | 'checkpoint' | 'root' | 'originRoot' | 'proveConsistency' | 'subtree'> {
   return {
-    heads: () => service.heads(),
+    heads({ after, limit }) {
+      const all = service.heads();
+      return after === undefined && limit === undefined ? all : { ...all, heads: headsAfter(all.heads, after, limit) };
+    },
+    checkpoint: ({ id: origin }) => service.checkpoint(requireLog(service, treeHash, origin, 1).head),
     root: () => service.root(),
     originRoot({ id: origin, size = service.head(origin)?.size ?? 0, peaks }) {
       if (size === 0) return { origin, size, root: emptyRoot().toHex() };

@@ -1,0 +1,73 @@
+import type { GrapevineError } from './client-error.ts';
+import type { Api } from './transport/api.ts';
+import { retryForMs } from './transport/retry.ts';
+
+export interface AuditNode {
+  readonly name: string;
+  /** The log that the node writes. */
+  readonly origin: string;
+  readonly state: 'alive' | 'suspect' | 'dead' | 'left';
+}
+
+/** The size and root of a log, signed by its origin. Texts are in hex. */
+export interface LogHead {
+  readonly origin: string;
+  readonly size: number;
+  readonly root: string;
+  readonly hlc: string;
+  readonly publicKey: string;
+  readonly signature: string;
+}
+
+/**
+ * Heads and proofs as single nodes have them, unverified. `auditLogs` of `grapevine/verifier` takes this object and verifies them. Needs the
+ * scope `cluster:audit` or `cluster:read`.
+ */
+export class Audit {
+  readonly #api: Api;
+
+  constructor(api: Api) {
+    this.#api = api;
+  }
+
+  /** All members of the cluster, including those that are down. */
+  async nodes(): Promise<readonly AuditNode[]> {
+    return (await this.#get<{ readonly items: readonly AuditNode[] }>('')).items;
+  }
+
+  /** The newest heads of up to 100 logs at a node. Pass `next` as `after` for the following ones. */
+  heads(node: string, after?: string): Promise<{ readonly items: readonly LogHead[]; readonly next: string | null }> {
+    return this.#get(
+      `/${encodeURIComponent(node)}/heads${after === undefined ? '' : `?after=${encodeURIComponent(after)}`}`,
+    );
+  }
+
+  /** The root of the first `from` entries of a log at a node, and the proof that its first `to` entries begin with them. */
+  proof(
+    node: string,
+    origin: string,
+    from: number,
+    to: number,
+  ): Promise<{ readonly root: string; readonly path: readonly string[] }> {
+    return this.#get(`${logPath(node, origin)}/proof?from=${from}&to=${to}`);
+  }
+
+  /** The newest head of a log as a C2SP checkpoint that the node signs, and the node's key. */
+  checkpoint(node: string, origin: string): Promise<{ readonly note: string; readonly verifierKey: string }> {
+    return this.#get(`${logPath(node, origin)}/checkpoint`);
+  }
+
+  #get<Result>(path: string): Promise<Result> {
+    const call = { method: 'GET', path: `/mobile/v1/audit/nodes${path}` } as const;
+    return this.#api.call(call, { retryForMs, onRetry: requireRateLimit }) as Promise<Result>;
+  }
+}
+
+/** Ends the retries after other errors: that a node is down is a result of an audit. */
+function requireRateLimit(error: GrapevineError): void {
+  if (error.code !== 'RATE_LIMITED') throw error;
+}
+
+function logPath(node: string, origin: string): string {
+  return `/${encodeURIComponent(node)}/logs/${encodeURIComponent(origin)}`;
+}

@@ -1,0 +1,55 @@
+/** What auditors read: heads of logs, and proofs between them. It contains no topics and no texts. */
+import { z } from 'zod';
+import { maxTreeSize } from '../merkle/geometry.ts';
+import { hashSchema, originSchema, sizeSchema } from './identifiers.ts';
+import { limits } from './limits.ts';
+import { memberStateSchema, type SignedHeadJson, signedHeadSchema } from './node-api.ts';
+import { pathSchema } from './proof.ts';
+import { nodeNameSchema } from './repair.ts';
+
+/** Auditors need one of these. */
+export const auditScopes = ['cluster:audit', 'cluster:read'] as const;
+
+export const headsRequestSchema = z.object({ node: nodeNameSchema, after: originSchema.optional() });
+export type HeadsRequest = z.infer<typeof headsRequestSchema>;
+
+/** One log at one node. */
+export const logRequestSchema = z.object({ node: nodeNameSchema, origin: originSchema });
+export type LogRequest = z.infer<typeof logRequestSchema>;
+
+const treeSizeSchema = sizeSchema.lt(maxTreeSize);
+export const proofRequestSchema = logRequestSchema.extend({ from: treeSizeSchema, to: treeSizeSchema });
+export type ProofRequest = z.infer<typeof proofRequestSchema>;
+
+export const auditNodeSchema = z.object({
+  name: nodeNameSchema,
+  origin: originSchema.describe('The log that the node writes.'),
+  state: memberStateSchema,
+});
+export type AuditNode = z.infer<typeof auditNodeSchema>;
+
+export const headsPageSchema = z.object({
+  items: z.array(signedHeadSchema).max(limits.pageSize).describe('In the order of their origins.'),
+  next: originSchema.nullable().describe('The `after` of the next page; null on the last one.'),
+});
+export type HeadsPage = z.infer<typeof headsPageSchema>;
+
+export const prefixProofSchema = z.object({
+  root: hashSchema.describe('The root of the first `from` entries at this node.'),
+  path: pathSchema.describe('Proves that the first `to` entries begin with those (RFC 6962 section 2.1.2).'),
+});
+export type PrefixProof = z.infer<typeof prefixProofSchema>;
+
+export const checkpointSchema = z.object({
+  note: z.string().describe('The checkpoint as a signed note.'),
+  verifierKey: z.string().describe('The key of the node that signed it, as `NAME+ID+KEY`.'),
+});
+export type Checkpoint = z.infer<typeof checkpointSchema>;
+
+/** Returns the first `limit` heads whose origins follow `after`, in the order of their origins. */
+export function headsAfter(heads: readonly SignedHeadJson[], after = '', limit = heads.length): SignedHeadJson[] {
+  return heads
+    .filter(({ origin }) => origin > after)
+    .sort((a, b) => (a.origin < b.origin ? -1 : 1))
+    .slice(0, limit);
+}

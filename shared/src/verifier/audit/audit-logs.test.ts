@@ -1,0 +1,138 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { toHex } from '../../log/bytes.ts';
+import { referenceConsistency, referenceRoot } from '../../merkle/reference-tree.fixture.ts';
+import { nobleTreeHash as hash } from '../../merkle/tree-hash.ts';
+import { Origin } from '../origin.fixture.ts';
+import { verifyForkProof } from '../verify-consistency.ts';
+import { AuditStateError, auditLogs } from './audit-logs.ts';
+
+const [origin, other] = [new Origin(1), new Origin(2)];
+const day = 86_400_000;
+
+const log = (size: number, of = origin) => ({ of, leaves: of.leaves.slice(0, size) });
+/** The same origin's log with another entry 1. */
+const forked = (size: number) => ({ of: origin, leaves: log(size).leaves.with(1, other.leaves[1]) });
+
+/** A cluster whose nodes have these logs, or are down. It returns one head per page. */
+function clusterOf(nodes) {
+  return {
+    nodes: async () => Object.keys(nodes).map((name) => ({ name, origin: origin.id, state: 'alive' })),
+    async heads(node, after = '') {
+      if (nodes[node] === 'down') throw new Error('no response');
+      const heads = nodes[node].map(({ of, leaves }) => of.head(leaves.length, leaves));
+      const [first, second] = heads
+        .filter((head) => head.origin > after)
+        .sort((a, b) => (a.origin < b.origin ? -1 : 1));
+      return { items: first ? [first] : [], next: second ? first.origin : null };
+    },
+    async proof(node, id, from, to) {
+      const { leaves } = nodes[node].find(({ of }) => of.id === id);
+      const path = referenceConsistency(hash, from, leaves.slice(0, to)).map(toHex);
+      return { root: toHex(referenceRoot(hash, leaves.slice(0, from))), path };
+    },
+  };
+}
+
+const audit = (nodes, previous?, options = {}, replaced = {}) =>
+  auditLogs(
+    { ...clusterOf(nodes), ...replaced },
+    { state: previous && JSON.parse(JSON.stringify(previous.state)), nowMs: 0, ...options },
+  );
+const summaryOf = ({ verdict, findings }) => [verdict, ...findings.map(({ kind }) => kind)].join(' ');
+const sizesOf = ({ state }) => state.logs.map(({ head }) => head.size).sort((a, b) => a - b);
+
+test('passes while logs grow, although nodes differ in the newest entries', async () => {
+  const first = await audit({ a: [log(3)], b: [] });
+  const second = await audit({ a: [log(5), log(2, other)], b: [log(9), log(1, other)] }, first);
+  assert.deepEqual([summaryOf(first), summaryOf(second), sizesOf(second)], ['passed', 'passed', [2, 9]]);
+});
+
+test('a node that lacks what the previous audit saw is behind, and one that is down makes the audit incomplete', async () => {
+  const first = await audit({ a: [log(5), log(2, other)] });
+  const behind = await audit({ a: [log(6), log(2, other)], b: [log(2)] }, first);
+  assert.deepEqual([behind.verdict, behind.findings], ['behind', [{ kind: 'behind', node: 'b', entries: 5 }]]);
+  const down = await audit({ a: 'down', b: [log(7), log(2, other)] }, first);
+  assert.deepEqual([summaryOf(down), sizesOf(down)], ['incomplete unreachable', [2, 7]]);
+});
+
+test('proves a rewritten history at any sizes, keeps the old head, and forgets it only on request', async () => {
+  for (const [from, to] of [
+    [2, 2],
+    [3, 4],
+    [4, 5],
+    [8, 21],
+  ]) {
+    const first = await audit({ a: [log(from)] });
+    const second = await audit({ a: [forked(to)] }, first);
+    assert.deepEqual([summaryOf(second), second.state], ['failed rewritten', first.state]);
+    assert.ok(verifyForkProof(second.findings[0].proof).valid);
+    assert.equal(summaryOf(await audit({ a: [forked(to)] }, second, { accept: [other.id] })), 'failed rewritten');
+    assert.equal(summaryOf(await audit({ a: [forked(to)] }, second, { accept: [origin.id] })), 'passed');
+  }
+});
+
+test('proves that nodes show different histories, also in the first audit and while another node is down', async () => {
+  const report = await audit({ a: [log(4)], b: [forked(7)], c: [log(4)], d: 'down' });
+  assert.deepEqual([summaryOf(report), report.state.logs], ['failed forked unreachable', []]);
+  const [{ olderAt, newerAt, proof }] = report.findings;
+  assert.deepEqual([olderAt, newerAt, verifyForkProof(proof).valid], [['a', 'c'], ['b'], true]);
+});
+
+test('honest heads cannot be made to look like a fork', () => {
+  const proof = origin.consistency(4, 7);
+  for (const root of [proof.older.root, proof.newer.root]) {
+    assert.equal(verifyForkProof({ ...proof, root }).step, 'path');
+  }
+  const older = { ...proof.older, root: proof.newer.root };
+  assert.equal(verifyForkProof({ ...proof, older, root: proof.older.root }).step, 'signature');
+});
+
+test('a log that has shrunk or vanished at all nodes is lost', async () => {
+  const first = await audit({ a: [log(5)], b: [log(5)] });
+  for (const logs of [[log(4)], []]) {
+    const second = await audit({ a: logs, b: [] }, first);
+    assert.deepEqual([summaryOf(second), sizesOf(second)], ['failed lost', [5]]);
+  }
+});
+
+test('a node that is down or not listed excuses missing entries for a day', async () => {
+  const first = await audit({ a: [log(3)], b: [log(5)] });
+  for (const nodes of [{ a: [log(3)] }, { a: [log(3)], b: [], c: 'down' }]) {
+    const second = await audit(nodes, first, { nowMs: day });
+    const third = await audit(nodes, second, { nowMs: 2 * day - 1 });
+    assert.match(summaryOf(third), /^incomplete missing/);
+    assert.match(summaryOf(await audit(nodes, third, { nowMs: 2 * day })), /^failed lost/);
+    const returned = await audit({ a: [log(5)] }, third, { nowMs: 2 * day });
+    assert.equal(summaryOf(await audit({ c: 'down' }, returned, { nowMs: 9 * day })), 'incomplete missing unreachable');
+  }
+});
+
+test('forged heads and wrong proofs fail the audit, and are not remembered', async () => {
+  const first = await audit({ a: [log(3)] });
+  const proof = async () => ({ root: origin.head(3).root, path: [] });
+  const wrong = await audit({ a: [log(7)] }, first, {}, { proof });
+  assert.deepEqual([summaryOf(wrong), sizesOf(wrong)], ['failed invalid', [3]]);
+  const heads = async () => ({ items: [{ ...origin.head(7), size: 8 }], next: null });
+  const forged = await audit({ a: [] }, undefined, {}, { heads });
+  assert.deepEqual([summaryOf(forged), sizesOf(forged)], ['failed invalid', []]);
+});
+
+test('a head without a proof is not remembered, and the other nodes are still compared', async () => {
+  const first = await audit({ a: [log(3)] });
+  const nodes = { a: [log(9)], b: [log(5)] };
+  const proof = (node, ...rest) => (node === 'a' ? Promise.resolve('nonsense') : clusterOf(nodes).proof(node, ...rest));
+  const second = await audit(nodes, first, {}, { proof });
+  assert.deepEqual([summaryOf(second), sizesOf(second)], ['incomplete unreachable', [5]]);
+});
+
+test('ends if a node returns pages for ever', async () => {
+  const heads = async () => ({ items: [], next: origin.id });
+  assert.equal(summaryOf(await audit({ a: [] }, undefined, {}, { heads })), 'incomplete unreachable');
+});
+
+test('rejects a damaged state', async () => {
+  const unsigned = { version: 1, logs: [{ head: { ...origin.head(3), size: 2 }, nodes: [] }] };
+  for (const state of [null, {}, unsigned])
+    await assert.rejects(audit({ a: [] }, undefined, { state }), AuditStateError);
+});
