@@ -139,7 +139,7 @@ test('a message comes with its proof, which the browser checks', async () => {
 test('a queue shows why each message waits, and operators pause it and repeat dead letters', async () => {
   const client = connect({ url: cluster.gateway, token: cluster.tokens.operator });
   const headers = { size: 'small' };
-  await client.queue('labels').define({ filter: { headers } });
+  await client.queue('labels').define({ filter: { headers }, rateLimit: { jobs: 100, perMs: 60_000 }, maxDepth: 500 });
   for (const body of ['broken', 'busy', 'slow', 'open']) await client.publish('labels', body, { headers });
   const stop = new AbortController();
   resources.defer(() => stop.abort());
@@ -165,6 +165,8 @@ test('a queue shows why each message waits, and operators pause it and repeat de
   await screen.page.getByText('the next worker').waitFor();
   await screen.page.getByText('no ⟨U+202E⟩printer').waitFor();
   await screen.page.getByText('header size = small').waitFor();
+  await screen.page.getByText('100 in 1 min 0 s').waitFor();
+  await screen.page.getByText('3 of 500').waitFor();
   await screen.picture('queue');
   await screen.page.emulateMedia({ colorScheme: 'dark' });
   await screen.picture('queue-dark');

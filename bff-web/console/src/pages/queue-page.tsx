@@ -95,6 +95,10 @@ function conditionsOf({ headers, ...fields }: NonNullable<QueueGroup['filter']>)
   return [...ofFields, ...ofHeaders].map((condition) => condition.join(' = ')).join(', ');
 }
 
+function rateOf({ jobs, perMs }: NonNullable<QueueGroup['rateLimit']>): string {
+  return `${count(jobs)} in ${perMs < 60_000 ? milliseconds(perMs) : duration(perMs)}`;
+}
+
 function factsOf(group: QueueGroup) {
   const { topics, ordered, maxAttempts, maxInFlight, owner, depth, oldestAt, inFlight, retrying, deadLetters } = group;
   const { rateLimit, maxDepth } = group;
@@ -105,7 +109,7 @@ function factsOf(group: QueueGroup) {
     ['Retrying', count(retrying)],
     ['Dead letters', count(deadLetters)],
     ['Attempts', `at most ${count(maxAttempts)}`],
-    ['Rate limit', rateLimit === null ? 'none' : `${count(rateLimit.jobs)} in ${milliseconds(rateLimit.perMs)}`],
+    ['Rate limit', rateLimit === null ? 'none' : rateOf(rateLimit)],
     ['Order', ordered ? 'by key, one at a time' : 'none'],
     ['Filter', group.filter === null ? 'none' : <span class="stranger">{printable(conditionsOf(group.filter))}</span>],
     ['Delivered by', owner === null ? '–' : <a href={links.node(owner)}>{owner}</a>],
