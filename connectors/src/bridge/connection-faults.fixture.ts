@@ -9,16 +9,21 @@ import type { Source, Start } from './source.ts';
 import type { Target } from './target.ts';
 
 /** A new, empty stream on a real server. */
-export interface TestStream {
+export interface TestSource {
   /** `host:port` of the server. */
   readonly address: string;
-  /** Both reach the server at `address`. They should give up on a silent one within about a second. */
+  /** Reaches the server at `address`. It should give up on a silent one within about a second. */
   openSource(address: string, start: Start): Promise<Source>;
+  /** Bypasses the relay, as another program would. */
+  add(body: string): Promise<unknown>;
+}
+
+/** The same in a system that can also be a target. */
+export interface TestStream extends TestSource {
   /** For the topic `topic`. */
   openTarget(address: string): Promise<Target>;
   readonly topic: string;
-  /** Both bypass the relay, as another program would. */
-  add(body: string): Promise<unknown>;
+  /** Bypasses the relay. */
   bodies(): Promise<string[]>;
 }
 
@@ -28,12 +33,26 @@ const seeds = [1, 2, 3, 4];
 const randomSteps = 4;
 
 /** Copies `bodies` through the relay, and calls `beforeEach` before each of them. */
-type Run = (stream: TestStream, relay: Relay, beforeEach: () => void) => Promise<void>;
+type Run<Stream> = (stream: Stream, relay: Relay, beforeEach: () => void) => Promise<void>;
 
 /** Defines the tests that every system must pass: whatever happens to a connection, and whenever, each message is copied once and in order. */
 export function testConnectionFaults(addStream: () => Promise<TestStream>): void {
+  testSourceFaults(addStream);
+  testDirection('outgoing', outgoing, addStream);
+}
+
+/** The part of `testConnectionFaults` for a system that is only a source. */
+export function testSourceFaults(addSource: () => Promise<TestSource>): void {
+  testDirection('incoming', incoming, addSource);
+}
+
+function testDirection<Stream extends TestSource>(
+  direction: string,
+  run: Run<Stream>,
+  addStream: () => Promise<Stream>,
+): void {
   /** Resolves with whether the first fault has happened. */
-  const attempt = async (run: Run, first: Fault | undefined, seed?: number): Promise<boolean> => {
+  const attempt = async (first: Fault | undefined, seed?: number): Promise<boolean> => {
     const stream = await addStream();
     await using relay = await Relay.start(stream.address);
     const random = seed === undefined ? undefined : new SeededRandom(seed);
@@ -43,23 +62,21 @@ export function testConnectionFaults(addStream: () => Promise<TestStream>): void
     });
     return !relay.isPending;
   };
-  for (const [direction, run] of Object.entries({ incoming, outgoing })) {
-    test(`${direction} messages are copied once, with a fault at each step of the protocol`, async () => {
-      const together = 8;
-      for (let from = 0, isReached = true; isReached; from += together) {
-        const faults = faultKinds.flatMap((kind) =>
-          Array.from({ length: together }, (_, i) => ({ kind, skip: from + i })),
-        );
-        isReached = (await Promise.all(faults.map((fault) => attempt(run, fault)))).every(Boolean);
-      }
-    });
-    test(`${direction} messages are copied once, with random faults one after the other`, async () => {
-      await Promise.all(seeds.map((seed) => attempt(run, undefined, seed)));
-    });
-  }
+  test(`${direction} messages are copied once, with a fault at each step of the protocol`, async () => {
+    const together = 8;
+    for (let from = 0, isReached = true; isReached; from += together) {
+      const faults = faultKinds.flatMap((kind) =>
+        Array.from({ length: together }, (_, i) => ({ kind, skip: from + i })),
+      );
+      isReached = (await Promise.all(faults.map((fault) => attempt(fault)))).every(Boolean);
+    }
+  });
+  test(`${direction} messages are copied once, with random faults one after the other`, async () => {
+    await Promise.all(seeds.map((seed) => attempt(undefined, seed)));
+  });
 }
 
-async function incoming(stream: TestStream, relay: Relay, beforeEach: () => void): Promise<void> {
+async function incoming(stream: TestSource, relay: Relay, beforeEach: () => void): Promise<void> {
   const cluster = new MemoryCluster();
   await using resources = new AsyncDisposableStack();
   const route = cluster.startRoute((start) => stream.openSource(relay.address, start));

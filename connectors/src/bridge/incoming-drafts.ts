@@ -46,7 +46,9 @@ export class IncomingDrafts {
     });
   }
 
-  #draftOf({ position, mark, headers, body, defect }: SourceMessage, topic: string, path: readonly string[]): Draft {
+  #draftOf(message: SourceMessage, topic: string, path: readonly string[]): Draft {
+    const { position, mark, headers, body, defect } = message;
+    const id = message.id ?? (this.#hasMarkedKeys ? `${position}@${mark}` : position);
     const { text, headers: encoding } = textOf(body);
     const { headers: own, ...parts } = partsInHeaders(headers);
     const isOwnTopic = topic.startsWith(ownTopics) && !this.#topic.startsWith(ownTopics);
@@ -56,7 +58,7 @@ export class IncomingDrafts {
         topic,
         body: text,
         headers: { ...own, ...encoding, [pathHeader]: [...path, this.#place].join(' ') },
-        idempotencyKey: `${this.#keyPrefix}:${position}${this.#hasMarkedKeys ? `@${mark}` : ''}`,
+        idempotencyKey: `${this.#keyPrefix}:${id}`,
       },
       origin: `${this.#place} ${position}`,
       defect: isOwnTopic ? `its subject names a topic of the bridge itself (${ownTopics}*)` : defect,

@@ -12,7 +12,7 @@ import type { RouteMetrics } from './route-metrics.ts';
 import { RouteRun } from './route-run.ts';
 import type { Health } from './route-state.ts';
 import { type Progress, progressAt, SavedPosition } from './saved-position.ts';
-import type { Copied, Source, Start } from './source.ts';
+import type { Copied, Delay, Source, Start } from './source.ts';
 
 export interface IncomingPorts {
   readonly grapevine: Pick<Grapevine, 'messages' | 'publish' | 'publishAll'>;
@@ -27,8 +27,8 @@ export interface IncomingPorts {
 export interface IncomingReport {
   readonly name: string;
   readonly direction: 'in';
-  readonly state: Health['state'];
-  /** Why it is failing. */
+  readonly state: Health['state'] | 'delayed';
+  /** Why it is failing or delayed. */
   readonly reason?: string;
   /** Everything up to here is copied. */
   readonly position?: string;
@@ -47,6 +47,7 @@ export class IncomingRoute implements Stoppable {
   /** Where a new route begins. */
   #start: Start;
   #progress: Progress | undefined;
+  #delay: Delay | undefined;
 
   /** Starts immediately. */
   constructor(name: string, config: IncomingConfig, ports: IncomingPorts) {
@@ -60,7 +61,8 @@ export class IncomingRoute implements Stoppable {
 
   async report(): Promise<IncomingReport> {
     const position = this.#progress === undefined ? {} : { position: this.#progress.position };
-    return { name: this.name, direction: 'in', ...this.#run.state.health, ...position };
+    const state = this.#delay ? ({ state: 'delayed', reason: this.#delay.reason } as const) : this.#run.state.health;
+    return { name: this.name, direction: 'in', ...state, ...position };
   }
 
   stop(): Promise<void> {
@@ -87,12 +89,17 @@ export class IncomingRoute implements Stoppable {
       const advance = async (progress: Progress): Promise<void> => {
         await publisher.publishOwn(saved.drafts(progress), signal);
         this.#progress = progress;
+        source.acknowledge?.(progress);
       };
+      if (before !== undefined && before.position !== source.start.position) {
+        logger.warn({ position: before.position }, 'the source has lost the last copied message; the route goes back');
+      }
       let progress = progressAt(source, before, source.isRenumbered || hasLostCopied);
       await advance(progress);
       const drafts = new IncomingDrafts(progress, this.#config.topic, cluster);
       for (let reading = source.next(); !signal.aborted; ) {
         const messages = await reading;
+        this.#setDelay(source.delay);
         // The next messages arrive while these are published.
         reading = source.next();
         reading.catch(() => undefined);
@@ -110,7 +117,13 @@ export class IncomingRoute implements Stoppable {
     } finally {
       signal.removeEventListener('abort', close);
       close();
+      this.#setDelay(undefined);
     }
+  }
+
+  #setDelay(delay: Delay | undefined): void {
+    this.#delay = delay;
+    this.#ports.metrics.setDelay(this.name, delay?.seconds);
   }
 
   /** Whether the stream has lost this message, so that another one can get its position. */
@@ -122,6 +135,6 @@ export class IncomingRoute implements Stoppable {
   }
 }
 
-function startOf(start: IncomingConfig['start']): Start {
+function startOf(start: IncomingConfig['start'] = 'new'): Start {
   return start === 'new' || start === 'all' ? start : new Date(start);
 }

@@ -15,6 +15,8 @@ const maxRequestBytes = 2 * 1024 * 1024;
  */
 export class MemoryCluster {
   readonly stored = new Map<string, Publication>();
+  /** Those of the route that was started last. */
+  metrics = new Registry();
 
   in(topic: string): Publication[] {
     return [...this.stored.values()].filter((one) => one.topic === topic);
@@ -52,7 +54,8 @@ export class MemoryCluster {
 
   /** Starts the incoming route `test` to this cluster. */
   startRoute(openSource: IncomingPorts['openSource'], { topic = 'copies', start = 'all' } = {}): IncomingRoute {
-    const metrics = new RouteMetrics(new Registry());
+    this.metrics = new Registry();
+    const metrics = new RouteMetrics(this.metrics);
     const ports = { openSource, clock: systemClock, random: new SeededRandom(1), metrics, logger: recordingLog().log };
     return new IncomingRoute('test', { direction: 'in', topic, start, acks: 1 }, { ...ports, grapevine: this });
   }

@@ -4,6 +4,7 @@ import { Counter, Gauge, type Registry } from 'prom-client';
 export class RouteMetrics {
   readonly #messages: Counter<'route' | 'outcome'>;
   readonly #failing: Gauge<'route'>;
+  readonly #delay: Gauge<'route'>;
   /** By route. */
   readonly #failingParts = new Map<string, Set<string>>();
 
@@ -17,6 +18,12 @@ export class RouteMetrics {
     this.#failing = new Gauge({
       name: 'grapevine_bridge_route_failing',
       help: '1 if a route cannot copy messages at present, 0 otherwise.',
+      labelNames: ['route'],
+      registers: [registry],
+    });
+    this.#delay = new Gauge({
+      name: 'grapevine_bridge_route_delay_seconds',
+      help: 'Age of the first row of an outbox that waits for the end of a long transaction. Absent if none does.',
       labelNames: ['route'],
       registers: [registry],
     });
@@ -34,6 +41,11 @@ export class RouteMetrics {
     if (isFailing) parts.add(name);
     else parts.delete(name);
     this.#failing.set({ route }, parts.size > 0 ? 1 : 0);
+  }
+
+  setDelay(route: string, seconds: number | undefined): void {
+    if (seconds === undefined) this.#delay.remove({ route });
+    else this.#delay.set({ route }, seconds);
   }
 
   /** The route does not exist any more. */

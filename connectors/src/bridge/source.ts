@@ -12,6 +12,8 @@ export interface Position {
 /** A message as another system has it. */
 export interface SourceMessage extends Position {
   readonly mark: string;
+  /** Names the message wherever and however often it is read, if the system has such names. At most 64 characters. */
+  readonly id?: string;
   /** The subject with which it was published. */
   readonly subject: string;
   /** By names in lower case. */
@@ -29,6 +31,13 @@ export interface Copied extends Position {
 /** Where a route begins: with new messages, all that are stored, those since a time, or those that it has not copied yet. */
 export type Start = 'new' | 'all' | Date | Copied;
 
+/** Why a system that works does not release messages that it has. */
+export interface Delay {
+  readonly reason: string;
+  /** The age of the first of them. */
+  readonly seconds: number;
+}
+
 /** One connection to the system from which an incoming route copies messages. After an error, the route opens another one. */
 export interface Source {
   /** A name that no other stream has. */
@@ -45,6 +54,10 @@ export interface Source {
    * Throws if it does not respond in time, or if messages may have been skipped. The content of a message never causes an error.
    */
   next(): Promise<readonly SourceMessage[]>;
+  /** Set if the last `next` returned no messages although some wait. */
+  readonly delay?: Delay | undefined;
+  /** Says that everything up to a position is in the cluster, so that the system need not keep it. */
+  acknowledge?(copied: Position): void;
   /** Ends a `next` that waits. */
   close(): Promise<void>;
 }

@@ -14,7 +14,8 @@ export async function openTarget({ nats, redis, topics }: OutgoingConfig, since:
 }
 
 /** Connects an incoming route to its system. */
-export async function openSource({ nats, redis }: IncomingConfig, start: Start): Promise<Source> {
+export async function openSource({ nats, redis, postgres }: IncomingConfig, start: Start): Promise<Source> {
+  if (postgres !== undefined) return (await import('./postgres/outbox-source.ts')).OutboxSource.open(postgres, start);
   if (redis !== undefined) return RedisSource.open(redis, start);
   if (nats !== undefined) return JetStreamSource.open(nats, start);
   throw noSystem();

@@ -5,6 +5,7 @@ import { readableTopicSchema } from '../contracts/queue-api.ts';
 import { topicPatternSchema } from '../contracts/topic-pattern.ts';
 import { isInternalTopic } from '../log/internal-topics.ts';
 import { baseUrl, clientTls, file, host, port } from './fields.ts';
+import { deletesRowsOfOthers, outbox } from './outbox-schema.ts';
 import { redisUrl, tlsIsUnused, tlsIsUsed } from './redis-fields.ts';
 
 /** Each route waits for messages with a request of its own. */
@@ -52,9 +53,7 @@ const redis = z
   })
   .refine(tlsIsUsed, tlsIsUnused);
 
-const eitherSystem = { error: 'expected nats or redis' };
-const isOne = ({ nats, redis }: { nats?: object | undefined; redis?: object | undefined }): boolean =>
-  (nats === undefined) !== (redis === undefined);
+const isOne = (...systems: readonly (object | undefined)[]): boolean => systems.filter(Boolean).length === 1;
 
 const start = z
   .union([z.enum(['new', 'all']), z.iso.datetime({ offset: true })], {
@@ -93,7 +92,7 @@ const outgoing = z
       .optional(),
     redis: redis.optional(),
   })
-  .refine(isOne, eitherSystem);
+  .refine(({ nats, redis }) => isOne(nats, redis), 'expected nats or redis');
 
 const incoming = z
   .strictObject({
@@ -104,7 +103,7 @@ const incoming = z
         error: 'expected a topic, in which {subject} can stand for the subject of a message',
       })
       .describe('Topic of the copies. {subject} stands for the subject, with slashes instead of dots.'),
-    start,
+    start: start.unwrap().optional().describe(`${start.description} Default: new; with postgres, always all.`),
     acks: z
       .int()
       .min(1)
@@ -126,8 +125,13 @@ const incoming = z
       })
       .optional(),
     redis: redis.optional(),
+    postgres: outbox.optional(),
   })
-  .refine(isOne, eitherSystem);
+  .refine(({ nats, redis, postgres }) => isOne(nats, redis, postgres), 'expected nats, redis or postgres')
+  .refine(({ postgres, start = 'all' }) => postgres === undefined || start === 'all', {
+    path: ['start'],
+    error: 'expected all, because every row of an outbox is published',
+  });
 
 const route = z.discriminatedUnion('direction', [outgoing, incoming], { error: 'expected direction: out or in' });
 
@@ -143,6 +147,10 @@ export const bridge = z
     routes: z
       .record(z.string().regex(/^[a-z0-9-]{1,63}$/, 'expected 1 to 63 characters of a-z 0-9 -'), route)
       .refine((all) => Object.keys(all).length <= maxRoutes, `expected at most ${maxRoutes} routes`)
+      .refine(
+        (all) => !deletesRowsOfOthers(Object.values(all).flatMap((one) => ('postgres' in one && one.postgres) || [])),
+        'expected no keepSeconds for a table that several routes read, because one would delete rows that another has not published',
+      )
       .default({})
       .describe('Routes by name.'),
   })

@@ -1,0 +1,150 @@
+/**
+ * The statements for the table of docs/postgres-outbox.md.
+ *
+ * Rows are read in the order of `turn` and `id`. A row's turn is at least the id of its transaction, so no row can appear any more below the
+ * *horizon*, the id of the oldest transaction in progress. Transaction ids mean nothing on another server: rows that were *restored* from one
+ * count as turn 0.
+ */
+import type { OutboxConfig } from '@grapevine/shared/config/outbox-schema.ts';
+import pg from 'pg';
+import { maxBatch, type Position } from '../source.ts';
+import { type BodyType, contentTypes, maxRowBytes, type OutboxRow } from './outbox-row.ts';
+import type { PostgresConnection } from './postgres-connection.ts';
+
+/** The position before all rows. Positions are `TURN:ID`. */
+export const beginning: Position = { position: '0:0' };
+
+/** A batch ends with the row that exceeds this size. */
+const maxBatchBytes = 4 * 1024 * 1024;
+/** Rows that one statement deletes: few enough to take milliseconds. */
+const maxDeleted = 5_000;
+
+const thisServer = '(SELECT system_identifier FROM pg_control_system())';
+const horizon = 'pg_snapshot_xmin(pg_current_snapshot())::text::bigint';
+/** A restore writes each row again, so that the system column `xmin` changes although the content is the same. */
+const markOfRow = `md5(concat_ws(' ', ${thisServer}, uuid, xmin))`;
+
+/** Committed rows that wait for the horizon. */
+export interface WaitingRow {
+  readonly id: string;
+  readonly ageSeconds: number;
+  /** The oldest transaction in progress, and its server process, which a prepared transaction does not have. */
+  readonly transaction: string;
+  readonly pid: number | null;
+  /** Whether its turn is a transaction id that this server has not reached. */
+  readonly isFromFuture: boolean;
+}
+
+export class OutboxTable {
+  /** With its schema, and quoted. */
+  readonly name: string;
+  readonly bodyType: BodyType;
+  readonly #connection: PostgresConnection;
+
+  private constructor(connection: PostgresConnection, name: string, bodyType: BodyType) {
+    this.name = name;
+    this.bodyType = bodyType;
+    this.#connection = connection;
+  }
+
+  /** Throws if the table does not exist, or cannot be read safely. */
+  static async open(connection: PostgresConnection, { schema, table }: OutboxConfig): Promise<OutboxTable> {
+    const name = [schema, table].map(pg.escapeIdentifier).join('.');
+    const [found] = await connection.query<{ type: string; encoding: string; isReplica: boolean }>(
+      `SELECT atttypid::regtype::text AS type, current_setting('server_encoding') AS encoding,
+              pg_is_in_recovery() OR EXISTS (SELECT FROM pg_subscription_rel WHERE srrelid = attrelid) AS "isReplica"
+       FROM pg_attribute WHERE attrelid = $1::regclass AND attname = 'body'`,
+      [name],
+    );
+    if (found === undefined || !isBodyType(found.type)) {
+      throw new Error(
+        `expected a column body in ${name} with one of the types ${Object.keys(contentTypes).join(', ')}`,
+      );
+    }
+    // In other encodings, one character can make a whole statement fail.
+    if (found.encoding !== 'UTF8') throw new Error(`expected a database in UTF8, found ${found.encoding}`);
+    if (found.isReplica) throw new Error(`${connection.address} has a replica of ${name}; expected the primary`);
+    return new OutboxTable(connection, name, found.type);
+  }
+
+  /** Whether the row at a position is still the one that was read there. If so, all rows before it were read too. */
+  async has(at: Position): Promise<boolean> {
+    return (await this.#connection.query(`SELECT WHERE ${this.#hasPosition}`, valuesOf(at))).length > 0;
+  }
+
+  /** Returns the next rows below the horizon; none if the table does not have the position. */
+  rowsAfter(at: Position): Promise<OutboxRow[]> {
+    const columns = `id, uuid, xmin, subject, key, content_type, headers,
+      ${this.bodyType === 'bytea' ? 'body' : `convert_to(body::text, 'UTF8')`} AS body`;
+    return this.#connection.query(
+      `WITH next AS (
+         (SELECT 0 AS turn, ${columns} FROM ${this.name}
+          WHERE $1::bigint = 0 AND server <> ${thisServer} AND id > $2::bigint ORDER BY id LIMIT ${maxBatch})
+         UNION ALL
+         (SELECT turn, ${columns} FROM ${this.name}
+          WHERE server = ${thisServer} AND (turn, id) > ($1, $2) AND turn < (SELECT ${horizon})
+          ORDER BY turn, id LIMIT ${maxBatch})
+         ORDER BY turn, id LIMIT ${maxBatch}
+       ), sized AS (
+         SELECT *, sum(least(bytes, ${maxRowBytes})) OVER (ORDER BY turn, id) - least(bytes, ${maxRowBytes}) AS bytes_before
+         FROM next, LATERAL (
+           SELECT coalesce(octet_length(body), 0)::bigint + octet_length(concat(subject, key, content_type, headers)) AS bytes
+         ) size
+       )
+       SELECT turn || ':' || id AS position, ${markOfRow} AS mark, uuid,
+              CASE WHEN bytes <= ${maxRowBytes} THEN body END AS body,
+              CASE WHEN bytes <= ${maxRowBytes} THEN json_build_object(
+                'subject', subject, 'key', key, 'contentType', content_type,
+                'headers', CASE jsonb_typeof(headers)
+                  WHEN 'object' THEN (SELECT json_object_agg(lower(name), value)
+                                      FROM jsonb_each_text(headers) header (name, value) WHERE value IS NOT NULL)
+                  ELSE to_json(nullif(headers::text, 'null')) END
+              ) END AS content
+       FROM sized WHERE bytes_before < ${maxBatchBytes} AND ${this.#hasPosition} ORDER BY turn, id`,
+      valuesOf(at),
+    );
+  }
+
+  /** Returns the first row after a position, whether it is below the horizon or not. */
+  async waitingAfter(at: Position): Promise<WaitingRow | undefined> {
+    const [row] = await this.#connection.query<WaitingRow>(
+      `SELECT id, extract(epoch FROM now() - created_at)::float AS "ageSeconds", ${horizon} AS transaction,
+              (SELECT min(pid) FROM pg_stat_activity
+               WHERE backend_xid::text::bigint = ${horizon} % 4294967296) AS pid,
+              turn >= pg_snapshot_xmax(pg_current_snapshot())::text::bigint AS "isFromFuture"
+       FROM ${this.name} WHERE server = ${thisServer} AND (turn, id) > ($1, $2) ORDER BY turn, id LIMIT 1`,
+      valuesOf(at).slice(0, 2),
+    );
+    return row;
+  }
+
+  /**
+   * Deletes some of the rows before a position that are older than `keepSeconds`; none if the table does not have the position. Returns whether
+   * there may be more.
+   */
+  async deleteBefore(at: Position, keepSeconds: number): Promise<boolean> {
+    const deleted = await this.#connection.query(
+      `DELETE FROM ${this.name}
+       WHERE id = ANY (ARRAY(SELECT id FROM ${this.name} ORDER BY id LIMIT ${maxDeleted}))
+         AND (CASE WHEN server = ${thisServer} THEN turn ELSE 0 END, id) < ($1::bigint, $2::bigint)
+         AND created_at < now() - make_interval(secs => $4) AND ${this.#hasPosition}
+       RETURNING id`,
+      [...valuesOf(at), keepSeconds],
+    );
+    return deleted.length > 0;
+  }
+
+  /** A condition on `valuesOf` a position. As a part of another statement, it sees the same table as that. */
+  get #hasPosition(): string {
+    return `(($1::bigint, $2::bigint) = (0, 0) OR EXISTS (SELECT FROM ${this.name} WHERE id = $2 AND ${markOfRow} = $3))`;
+  }
+}
+
+/** `$1` is the turn, `$2` the id, and `$3` the mark. */
+function valuesOf({ position, mark }: Position): unknown[] {
+  return [...position.split(':'), mark];
+}
+
+function isBodyType(type: string): type is BodyType {
+  return Object.hasOwn(contentTypes, type);
+}

@@ -1,0 +1,95 @@
+import { readFile } from 'node:fs/promises';
+import type { OutboxConfig } from '@grapevine/shared/config/outbox-schema.ts';
+import { decodeText } from '@grapevine/shared/files/decode-text.ts';
+import { readClientCertificates } from '@grapevine/shared/http/client-certificates.ts';
+import pg from 'pg';
+
+const defaultPort = 5_432;
+
+/** One connection to PostgreSQL. It is not opened again, because the primary, passwords and certificates may have changed. */
+export class PostgresConnection {
+  readonly #client: pg.Client;
+  #wakeUp = new AbortController();
+  readonly #ending = new AbortController();
+
+  private constructor(client: pg.Client) {
+    this.#client = client;
+    client.on('notification', () => this.#wakeUp.abort());
+    client.on('error', (error) => this.#end(error));
+  }
+
+  /** Throws if the server does not accept the connection. `timeoutMs` limits that, and each statement. */
+  static async open(config: OutboxConfig, timeoutMs: number): Promise<PostgresConnection> {
+    const client = new pg.Client({
+      ...(await serverOptions(config)),
+      application_name: 'grapevine-bridge',
+      connectionTimeoutMillis: timeoutMs,
+      query_timeout: timeoutMs,
+    });
+    const connection = new PostgresConnection(client);
+    await client.connect().catch((error: Error) => connection.#fail(error));
+    // The server does not notice that a client has given up while a statement waits for a lock.
+    await connection.query(`SET statement_timeout = ${timeoutMs}`);
+    return connection;
+  }
+
+  /** `host:port/database`. */
+  get address(): string {
+    const { host, port, database } = this.#client;
+    return `${host}:${port}/${database}`;
+  }
+
+  /** Aborted when the connection ends. */
+  get ended(): AbortSignal {
+    return this.#ending.signal;
+  }
+
+  /** Runs one statement at a time. Any error ends the connection; its message says why PostgreSQL cannot be used. */
+  async query<Row extends object>(text: string, values: readonly unknown[] = []): Promise<Row[]> {
+    const { rows } = await this.#client.query<Row>(text, [...values]).catch((error: Error) => this.#fail(error));
+    return rows;
+  }
+
+  /** Returns a signal that the next notification aborts, and so does the end of the connection. Replaces the previous signal. */
+  nextWakeUp(): AbortSignal {
+    if (!this.ended.aborted) this.#wakeUp = new AbortController();
+    return this.#wakeUp.signal;
+  }
+
+  /** A statement in progress rejects. */
+  close(): void {
+    this.#end(new Error('the connection was closed'));
+  }
+
+  #fail(error: Error): never {
+    this.#end(error);
+    throw this.ended.reason;
+  }
+
+  #end(cause: Error): void {
+    if (this.ended.aborted) return;
+    // The error for a name with several addresses has only a code.
+    const reason = cause.message || (cause as NodeJS.ErrnoException).code;
+    this.#ending.abort(new Error(`PostgreSQL at ${this.address}: ${reason}`, { cause }));
+    this.#wakeUp.abort();
+    void this.#client.end();
+    // `end` alone would wait for a silent server to close its side.
+    this.#client.connection.stream.destroy();
+  }
+}
+
+/** Reads the current password and certificates. Names each option, because the library takes missing ones from the environment. */
+async function serverOptions({ url, password, passwordFile, tls = {} }: OutboxConfig): Promise<pg.ClientConfig> {
+  const { hostname, port, username, pathname, searchParams } = new URL(url);
+  const host = hostname.replace(/^\[(.*)\]$/, '$1');
+  const current = passwordFile === undefined ? password : decodeText(await readFile(passwordFile)).trim();
+  return {
+    host,
+    port: port === '' ? defaultPort : Number(port),
+    user: decodeURIComponent(username),
+    database: decodeURIComponent(pathname.slice(1)),
+    password: () => current || Promise.reject(new Error('the server requires a password; set passwordFile')),
+    // Without `host`, the certificate of an IP address would be checked for the name localhost.
+    ssl: searchParams.has('sslmode') && { host, ...(await readClientCertificates(tls)) },
+  };
+}
