@@ -6,6 +6,8 @@ import {
   startRecordingUpstream,
 } from '@grapevine/gateway/testing/recording-upstream.ts';
 import { type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { errorHeaders } from '@grapevine/shared/errors/problem.ts';
 import { lastingPort } from '../fixtures/lasting-port.ts';
 import { until } from '../fixtures/until.ts';
 
@@ -95,6 +97,16 @@ describe('requests that fail at one instance are retried at another', () => {
     }
     assert.equal(upstreams[0]?.started(), 10, 'each was made once');
   });
+});
+
+test('the 503 of a full queue is not retried, and neither opens a breaker nor ejects an instance', async () => {
+  await start(2, { breaker: { failureRatio: 0.5, volume: 4 } });
+  const headers = errorHeaders(new GrapevineError('QUEUE_FULL', 'Full.', { retryAfterSeconds: 1 }));
+  for (const upstream of upstreams)
+    upstream.respondWith((_request, response) => response.writeHead(503, headers).end());
+  for (let count = 0; count < 30; count++) assert.equal((await gateway.fetch('/web/x')).status, 503);
+  assert.equal(begun(), 30);
+  assert.ok((await state()).instances.every(({ ejected }) => !ejected));
 });
 
 describe('requests that are not idempotent are sent once', () => {

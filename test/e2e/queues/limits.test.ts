@@ -38,6 +38,14 @@ async function define(group, settings) {
   await until('the nodes agree', hasEqualRoots);
 }
 
+async function refusals() {
+  const metrics = await Promise.all(cluster.nodes.map(async ({ http }) => (await fetch(`${http}/metrics`)).text()));
+  return metrics.reduce(
+    (sum, text) => sum + Number(/^grapevine_queue_refused_messages_total\S* (\d+)/m.exec(text)[1]),
+    0,
+  );
+}
+
 async function fill(group) {
   await define(group, { maxDepth: 1 });
   await client.publish(group, 'first', { acks: 3, idempotencyKey: `${group}-first` });
@@ -74,11 +82,13 @@ test('a full group refuses only its own new jobs, each by itself', async () => {
 
 test('REST and GraphQL say when to retry, and the gateway counts no failure', async () => {
   await fill('rest');
+  const before = await refusals();
   for (let i = 0; i < 40; i++) {
     const response = await publish('rest', i % 2 === 0 ? {} : { 'idempotency-key': `rest-${i}` });
     assert.deepEqual([response.status, errorOf(response).code], [503, 'QUEUE_FULL']);
     assert.equal(response.headers.get('retry-after'), '1');
   }
+  assert.equal((await refusals()) - before, 40, 'no other node was tried');
   assert.equal((await publish('rest', { 'idempotency-key': 'rest-first' })).status, 201);
   assert.equal((await publish('news')).status, 201);
   const query = 'mutation { publish(input: { topic: "rest", body: "job" }) { heldBy } }';
