@@ -14,6 +14,7 @@ const programs = [
   'bff-service/src/main',
   'connectors/src/webhooks-main',
   'connectors/src/bridge-main',
+  'connectors/src/evaluator-main',
   'cli/src/single-main',
 ];
 

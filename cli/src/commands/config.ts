@@ -1,4 +1,4 @@
-import { checkConfig } from '@grapevine/shared/config/load.ts';
+import { checkConfig, checkExpressions } from '@grapevine/shared/config/load.ts';
 import { configSchema } from '@grapevine/shared/config/schema.ts';
 import type { Command } from 'commander';
 import { z } from 'zod';
@@ -17,8 +17,11 @@ export function addConfig(program: Command, context: Context, setExitCode: SetEx
       '\nExit codes: 0 valid · 1 problems, printed one per line with their position\nExamples:\n  grapevine config check grapevine.yaml\n  grapevine config check grapevine.yaml --json',
     )
     .option('--json', 'print {"problems": [{"place": …, "message": …}]} on standard output')
-    .action((file: string, { json }: { json?: boolean }) => {
-      const { problems } = checkConfig({ file, environment: context.host.env });
+    .action(async (file: string, { json }: { json?: boolean }) => {
+      const sources = { file, environment: context.host.env };
+      const checked = checkConfig(sources);
+      const problems =
+        checked.config === undefined ? checked.problems : await checkExpressions(checked.config, sources);
       if (problems.length > 0) setExitCode(exitCodes.failed);
       if (json === true) {
         context.stdout.write(`${printableJson({ problems })}\n`);

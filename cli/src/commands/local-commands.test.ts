@@ -88,6 +88,23 @@ test('api-key prints the key and stores only its hash, after earlier ones', asyn
   assert.deepEqual([elsewhere.code, /grapevine up/.test(elsewhere.stderr)], [1, true]);
 });
 
+test('config check finds syntax errors in expressions, with their positions in the file and in the expression', async () => {
+  await using folder = await temporaryFolder();
+  const file = `${folder.path}/grapevine.yaml`;
+  const route = [
+    'direction: out',
+    'topics: [a]',
+    'to: {topic: b}',
+    'jsonata:',
+    '  filter: total > 1',
+    '  body: (a + ]',
+  ];
+  await writeFile(file, `bridge:\n routes:\n  big:\n   ${route.join('\n   ')}\n`);
+  const { code, stderr } = await runCommand(['config', 'check', file]);
+  assert.equal(code, 1);
+  assert.match(stderr, new RegExp(`^${file}:9:6: bridge.routes.big.jsonata.body: .* at character 6 \\[S0211]\n$`));
+});
+
 test('config check lists every problem with its position', async () => {
   await using folder = await temporaryFolder();
   const file = `${folder.path}/grapevine.yaml`;

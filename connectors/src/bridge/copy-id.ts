@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto';
 import type { Job } from '@grapevine/client/connect.ts';
 import { idOfRun } from '@grapevine/shared/contracts/queue-headers.ts';
+import type { ReshapedJob } from '../expressions/reshape-job.ts';
 
 /**
  * Copy ids that a target remembers. Messages that were stored without being settled are among the last ones: a lease ends after 10 s, so these
@@ -22,7 +23,11 @@ export function copyIdOf({ id, author, idempotencyKey, headers }: Job, path: rea
   return idOfRun(hash('sha256', JSON.stringify([path.at(-1), author, idempotencyKey])), headers);
 }
 
-/** Tells a repeated publish from another message that uses the idempotency key of an erased one. */
-export function digestOf({ text, key, contentType }: Job): string {
+/**
+ * Tells a repeated publish from another message that uses the idempotency key of an erased one. It describes the message as it was published,
+ * so that a copy is still recognized after the expression of its route has changed.
+ */
+export function digestOf(message: ReshapedJob): string {
+  const { text, key, contentType } = message.original ?? message;
   return hash('sha256', JSON.stringify([text, key, contentType])).slice(0, 16);
 }

@@ -15,14 +15,14 @@ const maxOriginLength = 1_024;
  * Returns the dead letter for a message of an incoming route, in forms to try in turn: as the message is, as JSON with all its parts, and without
  * content. The cluster accepts the last one for every message. `route`: `bridge/NAME`.
  */
-export function deadLetterForms(route: string, { publication, origin }: Draft, reason: string): readonly Publication[] {
-  const { topic, idempotencyKey, ...content } = publication;
+export function deadLetterForms(route: string, draft: Draft, reason: string): readonly Publication[] {
+  const { topic, idempotencyKey, ...content } = draft.original ?? draft.publication;
   const about = {
     [deadLetterHeaders.group]: route,
     [deadLetterHeaders.topic]: topic.slice(0, longestTopicName).toWellFormed(),
     [deadLetterHeaders.reason]: reason.slice(0, limits.failureReason).toWellFormed(),
     [deadLetterHeaders.attempts]: '1',
-    [originHeader]: origin.slice(-maxOriginLength),
+    [originHeader]: draft.origin.slice(-maxOriginLength),
   };
   const letter = { topic: deadLetterTopic(route), idempotencyKey: `${idempotencyKey}:dead` };
   const own = Object.entries(content.headers ?? {}).filter(([name]) => !timeHeaders.includes(name));

@@ -9,6 +9,9 @@ import type { SourceMessage } from './source.ts';
 /** A message of a source as it is published. */
 export interface Draft {
   readonly publication: Publication & { readonly body: string };
+  /** The publication before an expression has reshaped it. */
+  readonly original?: Draft['publication'];
+  readonly storedMs?: number | undefined;
   /** The place and the position at which the source has it. */
   readonly origin: string;
   /** Why it must not be published. */
@@ -47,7 +50,7 @@ export class IncomingDrafts {
   }
 
   #draftOf(message: SourceMessage, topic: string, path: readonly string[]): Draft {
-    const { position, mark, headers, body, defect } = message;
+    const { position, mark, headers, body, storedMs, defect } = message;
     const id = message.id ?? (this.#hasMarkedKeys ? `${position}@${mark}` : position);
     const { text, headers: encoding } = textOf(body);
     const { headers: own, ...parts } = partsInHeaders(headers);
@@ -60,6 +63,7 @@ export class IncomingDrafts {
         headers: { ...own, ...encoding, [pathHeader]: [...path, this.#place].join(' ') },
         idempotencyKey: `${this.#keyPrefix}:${id}`,
       },
+      storedMs,
       origin: `${this.#place} ${position}`,
       defect: isOwnTopic ? `its subject names a topic of the bridge itself (${ownTopics}*)` : defect,
     };

@@ -4,10 +4,12 @@ import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import type { Logger } from 'pino';
+import type { Evaluate } from '../expressions/evaluator-pool.ts';
 import { clusterName } from './cluster-name.ts';
 import { CopyIntents } from './copy-intents.ts';
 import { InOrderPublisher } from './in-order-publisher.ts';
 import { IncomingDrafts } from './incoming-drafts.ts';
+import { reshapeDrafts } from './reshape-drafts.ts';
 import type { RouteMetrics } from './route-metrics.ts';
 import { RouteRun } from './route-run.ts';
 import type { Health } from './route-state.ts';
@@ -18,6 +20,8 @@ export interface IncomingPorts {
   readonly grapevine: Pick<Grapevine, 'messages' | 'publish' | 'publishAll'>;
   /** Connects to the other system. */
   readonly openSource: (start: Start) => Promise<Source>;
+  /** Absent if the route has no expressions. */
+  readonly evaluate?: Evaluate | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly metrics: RouteMetrics;
@@ -71,7 +75,7 @@ export class IncomingRoute implements Stoppable {
 
   async #copy(run: RouteRun): Promise<void> {
     const { signal } = run;
-    const { grapevine, openSource, clock, metrics, logger } = this.#ports;
+    const { grapevine, openSource, evaluate, clock, metrics, logger } = this.#ports;
     const start = this.#start;
     // If this attempt fails, the next one copies what arrives in the meantime.
     if (start === 'new') this.#start = new Date(clock.wallMs());
@@ -103,12 +107,14 @@ export class IncomingRoute implements Stoppable {
         // The next messages arrive while these are published.
         reading = source.next();
         reading.catch(() => undefined);
-        const publications = drafts.draftsOf(messages);
+        const arrived = drafts.draftsOf(messages);
+        const publications = evaluate === undefined ? arrived : await reshapeDrafts(arrived, evaluate, signal);
         await publisher.publishOwn(this.#intents.drafts(progress, messages.at(-1)), signal);
         const rejected = await publisher.publish(publications, signal);
         metrics.count(this.name, 'copied', publications.length - rejected);
         metrics.count(this.name, 'rejected', rejected);
-        metrics.count(this.name, 'returned', messages.length - publications.length);
+        metrics.count(this.name, 'returned', messages.length - arrived.length);
+        metrics.count(this.name, 'filtered', arrived.length - publications.length);
         const { position, mark } = messages.at(-1) ?? progress;
         progress = { ...progress, position, mark };
         await advance(progress);

@@ -14,10 +14,12 @@ import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import { jitteredBackoffMs } from '@grapevine/shared/resilience/backoff.ts';
 import type { Logger } from 'pino';
+import type { Evaluate } from '../expressions/evaluator-pool.ts';
+import { reshapeJob } from '../expressions/reshape-job.ts';
 import { routeBackoff } from './backoff.ts';
 import { clusterName } from './cluster-name.ts';
 import { placeOfTopic, placesIn } from './path.ts';
-import type { RouteMetrics } from './route-metrics.ts';
+import type { Outcome, RouteMetrics } from './route-metrics.ts';
 import { RouteRun } from './route-run.ts';
 import { failing, type Health, type RouteState } from './route-state.ts';
 import { type Target, UnsupportedMessage } from './target.ts';
@@ -25,8 +27,13 @@ import { type Target, UnsupportedMessage } from './target.ts';
 export interface OutgoingPorts {
   readonly grapevine: Pick<Grapevine, 'messages' | 'publish'>;
   readonly queue: Pick<Queue, 'define' | 'work' | 'inspect'>;
-  /** Connects to the other system. Messages published since a time may have been copied already, without the queue knowing it. */
-  readonly openTarget: (since: Date) => Promise<Target>;
+  /**
+   * Connects to the target. Messages published since a time may have been copied already, without the queue knowing it. `cluster`: the name of
+   * this one in paths.
+   */
+  readonly openTarget: (since: Date, cluster: string) => Promise<Target>;
+  /** Absent if the route has no expressions. */
+  readonly evaluate?: Evaluate | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly metrics: RouteMetrics;
@@ -47,7 +54,7 @@ const workers = 4;
 /** Longest wait for the state of the work queue, in milliseconds. The route is reported as failing then. */
 const inspectMs = 3_000;
 
-/** Copies topics to another system, until it is stopped. It is a worker of the group `bridge/NAME`, which remembers what is left to copy. */
+/** Copies topics to another system or topic, until it is stopped. It is a worker of the group `bridge/NAME`, which remembers what is left to copy. */
 export class OutgoingRoute implements Stoppable {
   readonly name: string;
   readonly #config: OutgoingConfig;
@@ -90,7 +97,7 @@ export class OutgoingRoute implements Stoppable {
     await queue.define({ topics, filter, ordered: true, maxAttempts: limits.attempts, skipBefore }, { signal });
     const cluster = await clusterName(grapevine, clock.wallMs());
     const { oldest = now } = await queue.inspect({ signal });
-    const target = await openTarget(oldest);
+    const target = await openTarget(oldest, cluster);
     try {
       run.succeeded();
       await this.#work(run, (job) => this.#copy(run, job, target, cluster).finally(() => this.#stuck.delete(job)));
@@ -113,31 +120,35 @@ export class OutgoingRoute implements Stoppable {
   /** Tries until the message is copied, so that an outage of the other system uses up no attempts of the queue. */
   async #copy({ signal, state }: RouteRun, job: Job, target: Target, cluster: string): Promise<void> {
     const { metrics, random, logger } = this.#ports;
-    const before = placesIn(job.headers);
-    const path = [...before, placeOfTopic(cluster, job.topic)];
+    const path = [...placesIn(job.headers), placeOfTopic(cluster, job.topic)];
     for (let attempt = 0; ; attempt++) {
       try {
-        const isReturned = await target.isAmong(before);
-        if (!isReturned) await target.store(job, path);
+        const outcome = await this.#copyOnce(job, path, target, signal);
         this.#responded(job, state);
-        return metrics.count(this.name, isReturned ? 'returned' : 'copied');
+        return metrics.count(this.name, outcome);
       } catch (error) {
-        if (error instanceof UnsupportedMessage) {
+        if (error instanceof UnsupportedMessage || error instanceof JobRejected) {
           this.#responded(job, state);
           metrics.count(this.name, 'rejected');
-          logger.error(
-            { id: job.id, reason: error.message },
-            'the other system cannot hold a message; it is a dead letter',
-          );
+          logger.error({ id: job.id, reason: error.message }, 'a message cannot be copied; it is a dead letter');
           throw new JobRejected(error.message);
         }
         this.#stuck.add(job);
-        state.failed(error);
+        if (!signal.aborted) state.failed(error);
         await pause(jitteredBackoffMs(routeBackoff, attempt, random), AbortSignal.any([signal, job.signal]));
         if (signal.aborted) throw new RetryLater('the bridge stopped before the message was copied', 0);
         if (job.signal.aborted) throw error;
       }
     }
+  }
+
+  async #copyOnce(job: Job, path: readonly string[], target: Target, signal: AbortSignal): Promise<Outcome> {
+    const { evaluate } = this.#ports;
+    if (await target.isAmong(path)) return 'returned';
+    const copy = evaluate === undefined ? job : await reshapeJob(job, evaluate, signal);
+    if (copy === undefined) return 'filtered';
+    await target.store(copy, path);
+    return 'copied';
   }
 
   #responded(job: Job, state: RouteState): void {

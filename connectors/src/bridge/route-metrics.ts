@@ -1,5 +1,7 @@
 import { Counter, Gauge, type Registry } from 'prom-client';
 
+export type Outcome = 'copied' | 'rejected' | 'returned' | 'filtered';
+
 /** What `/metrics` says about routes. */
 export class RouteMetrics {
   readonly #messages: Counter<'route' | 'outcome'>;
@@ -11,7 +13,7 @@ export class RouteMetrics {
   constructor(registry: Registry) {
     this.#messages = new Counter({
       name: 'grapevine_bridge_messages_total',
-      help: 'Messages of a route, by outcome: copied, rejected because the other side cannot hold them, or returned: not copied to a place where they were.',
+      help: 'Messages of a route, by outcome: copied, filtered by a JSONata expression, rejected because one failed or the other side cannot hold them, or returned: not copied to a place where they were.',
       labelNames: ['route', 'outcome'],
       registers: [registry],
     });
@@ -29,7 +31,7 @@ export class RouteMetrics {
     });
   }
 
-  count(name: string, outcome: 'copied' | 'rejected' | 'returned', messages = 1): void {
+  count(name: string, outcome: Outcome, messages = 1): void {
     this.#messages.inc({ route: routeOf(name), outcome }, messages);
   }
 

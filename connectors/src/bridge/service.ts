@@ -6,6 +6,7 @@ import { instanceId } from '@grapevine/shared/process/instance-id.ts';
 import type { StartedService } from '@grapevine/shared/process/run-service.ts';
 import { createMetrics } from '@grapevine/shared/telemetry/metrics.ts';
 import type { Logger } from 'pino';
+import { EvaluatorPool } from '../expressions/evaluator-pool.ts';
 import { startWorkerService, type WorkerService } from '../worker-service/start-worker-service.ts';
 import { RouteMetrics } from './route-metrics.ts';
 import { startRoute } from './start-route.ts';
@@ -16,13 +17,19 @@ export const serviceName = 'bridge';
 export function startBridge(config: Config, logger: Logger, sources: ConfigSources): Promise<StartedService> {
   const registry = createMetrics(serviceName, instanceId(config.bridge));
   const ports = { clock: systemClock, random: systemRandom, metrics: new RouteMetrics(registry) };
+  const evaluators = new EvaluatorPool();
   const service: WorkerService<RouteConfig> = {
     name: serviceName,
     partsName: 'routes',
     registry,
     settingsIn: ({ bridge }) => bridge.routes,
     startPart: (name, route, grapevine) =>
-      startRoute(name, route, { ...ports, grapevine, logger: logger.child({ route: name }) }),
+      startRoute(name, route, {
+        ...ports,
+        grapevine,
+        evaluate: evaluators.evaluatorOf(route.jsonata),
+        logger: logger.child({ route: name }),
+      }),
   };
   return startWorkerService(service, config, logger, sources);
 }

@@ -19,6 +19,8 @@ export interface SourceMessage extends Position {
   /** By names in lower case. */
   readonly headers: Readonly<Record<string, string>>;
   readonly body: Uint8Array;
+  /** When the other system stored it, in milliseconds since 1970, if it records that. */
+  readonly storedMs?: number;
   /** Why the message cannot be copied as it is. It becomes a dead letter. */
   readonly defect?: string;
 }

@@ -5,14 +5,18 @@ import { longestTopicName } from '@grapevine/shared/contracts/topic-name.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { Logger } from 'pino';
+import type { Evaluate } from '../expressions/evaluator-pool.ts';
 import { IncomingRoute } from './incoming-route.ts';
 import { OutgoingRoute } from './outgoing-route.ts';
 import { PatternRoute } from './pattern-route.ts';
 import type { RouteMetrics } from './route-metrics.ts';
 import { openSource, openTarget } from './systems.ts';
+import { topicTarget } from './topic-target.ts';
 
 export interface RoutePorts {
   readonly grapevine: Grapevine;
+  /** Absent if the route has no expressions. */
+  readonly evaluate: Evaluate | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly metrics: RouteMetrics;
@@ -47,7 +51,10 @@ function startOutgoing(
     ...ports,
     grapevine,
     queue,
-    openTarget: (since) => openTarget({ ...config, topics: [...whole.topics, ...config.topics] }, since),
+    openTarget: async (since, cluster) =>
+      config.to === undefined
+        ? openTarget({ ...config, topics: [...whole.topics, ...config.topics] }, since)
+        : topicTarget(name, config.to, cluster, grapevine),
   });
 }
 

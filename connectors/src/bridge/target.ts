@@ -1,6 +1,6 @@
 import type { Job } from '@grapevine/client/connect.ts';
 
-/** The system to which an outgoing route copies messages. Calls fail if it does not respond in time, and the next one connects again. */
+/** The system or topic to which an outgoing route copies messages. Calls fail if it does not respond in time, and the next one connects again. */
 export interface Target {
   /** Whether the stream is one of these places. A stream that was replaced has another name, also while the connection stayed open. */
   isAmong(places: readonly string[]): Promise<boolean>;
@@ -12,7 +12,7 @@ export interface Target {
   close(): Promise<void>;
 }
 
-/** The other system cannot hold a message. */
+/** The target cannot hold a message. */
 export class UnsupportedMessage extends Error {
   override readonly name = 'UnsupportedMessage';
 }

@@ -7,6 +7,7 @@ const buckets = [0.01, 0.05, 0.1, 0.5, 1, 5, 10, 30, 60];
 /** What `/metrics` says about endpoints. */
 export class DeliveryMetrics {
   readonly #attempts: Counter<'endpoint' | 'outcome'>;
+  readonly #unsent: Counter<'endpoint' | 'outcome'>;
   readonly #seconds: Histogram<'endpoint'>;
   readonly #failing: Gauge<'endpoint'>;
 
@@ -14,6 +15,12 @@ export class DeliveryMetrics {
     this.#attempts = new Counter({
       name: 'grapevine_webhook_attempts_total',
       help: 'Attempts to deliver a webhook, by outcome: delivered, failed, or gone (410).',
+      labelNames: ['endpoint', 'outcome'],
+      registers: [registry],
+    });
+    this.#unsent = new Counter({
+      name: 'grapevine_webhook_unsent_total',
+      help: 'Messages that were not sent, by outcome: filtered by a JSONata expression, or rejected because one failed.',
       labelNames: ['endpoint', 'outcome'],
       registers: [registry],
     });
@@ -36,6 +43,10 @@ export class DeliveryMetrics {
     this.#attempts.inc({ endpoint, outcome });
     this.#seconds.observe({ endpoint }, durationMs / 1_000);
     this.setFailing(endpoint, outcome !== 'delivered');
+  }
+
+  countUnsent(endpoint: string, outcome: 'filtered' | 'rejected'): void {
+    this.#unsent.inc({ endpoint, outcome });
   }
 
   setFailing(endpoint: string, isFailing: boolean): void {

@@ -1,4 +1,11 @@
-import { GrapevineError, type GroupReport, type Job, type Queue, RetryLater } from '@grapevine/client/connect.ts';
+import {
+  GrapevineError,
+  type GroupReport,
+  type Job,
+  JobRejected,
+  type Queue,
+  RetryLater,
+} from '@grapevine/client/connect.ts';
 import { pause } from '@grapevine/shared/cluster-client/pause.ts';
 import type { EndpointConfig } from '@grapevine/shared/config/schema.ts';
 import { idOfRun } from '@grapevine/shared/contracts/queue-headers.ts';
@@ -6,6 +13,8 @@ import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import type { Logger } from 'pino';
+import type { Evaluate } from '../expressions/evaluator-pool.ts';
+import { reshapeJob } from '../expressions/reshape-job.ts';
 import type { DeliveryMetrics } from './delivery-metrics.ts';
 import { EndpointBreaker } from './endpoint-breaker.ts';
 import type { Receiver } from './receiver.ts';
@@ -17,6 +26,8 @@ export type EndpointQueue = Pick<Queue, 'define' | 'work' | 'inspect'>;
 export interface EndpointPorts {
   readonly queue: EndpointQueue;
   readonly receiver: Receiver;
+  /** Absent if the endpoint has no expressions. */
+  readonly evaluate?: Evaluate | undefined;
   readonly clock: Clock;
   readonly random: Random;
   readonly metrics: DeliveryMetrics;
@@ -149,13 +160,35 @@ export class Endpoint implements Stoppable {
       const round = new AbortController();
       const handle = async (job: Job): Promise<void> => {
         try {
-          await this.#deliver(job);
+          const webhook = await this.#reshape(job);
+          if (webhook !== undefined) await this.#deliver(webhook);
         } finally {
           if (this.#breaker.isTrial !== isTrial || this.#breaker.waitMs > 0) round.abort();
         }
       };
       const concurrency = isTrial ? 1 : this.#config.concurrency;
       await queue.work(handle, { concurrency, signal: AbortSignal.any([signal, round.signal]) });
+    }
+  }
+
+  /** Returns undefined if the message is not to be sent. Throws `JobRejected` if an expression fails. */
+  async #reshape(job: Job): Promise<Job | undefined> {
+    const { evaluate, random, metrics, logger } = this.#ports;
+    if (evaluate === undefined) return job;
+    const { signal } = this.#cancelling;
+    try {
+      const webhook = await reshapeJob(job, evaluate, signal);
+      if (webhook === undefined) metrics.countUnsent(this.name, 'filtered');
+      return webhook;
+    } catch (error) {
+      if (error instanceof JobRejected) {
+        metrics.countUnsent(this.name, 'rejected');
+        logger.error({ id: job.id, reason: error.message }, 'an expression fails for a message; it is a dead letter');
+        throw error;
+      }
+      if (signal.aborted) throw new RetryLater('the service stopped before the webhook was sent', 0);
+      this.#reason = reasonOf(error);
+      throw new RetryLater(this.#reason, retryDelayMs(this.#config.retryDelaysMs, job.attempt, random));
     }
   }
 

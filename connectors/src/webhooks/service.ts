@@ -6,6 +6,7 @@ import { instanceId } from '@grapevine/shared/process/instance-id.ts';
 import type { StartedService } from '@grapevine/shared/process/run-service.ts';
 import { createMetrics } from '@grapevine/shared/telemetry/metrics.ts';
 import type { Logger } from 'pino';
+import { EvaluatorPool } from '../expressions/evaluator-pool.ts';
 import { startWorkerService, type WorkerService } from '../worker-service/start-worker-service.ts';
 import { DeliveryMetrics } from './delivery-metrics.ts';
 import { Endpoint } from './endpoint.ts';
@@ -24,6 +25,7 @@ interface EndpointSettings {
 export function startWebhooks(config: Config, logger: Logger, sources: ConfigSources): Promise<StartedService> {
   const registry = createMetrics(serviceName, instanceId(config.webhooks));
   const ports = { clock: systemClock, random: systemRandom, metrics: new DeliveryMetrics(registry) };
+  const evaluators = new EvaluatorPool();
   const service: WorkerService<EndpointSettings> = {
     name: serviceName,
     partsName: 'endpoints',
@@ -34,6 +36,7 @@ export function startWebhooks(config: Config, logger: Logger, sources: ConfigSou
         ...ports,
         queue: grapevine.queue(`webhooks/${name}`),
         receiver: new Receiver({ config, rules: new TargetRules(allowedAddresses) }),
+        evaluate: evaluators.evaluatorOf(config.jsonata),
         logger: logger.child({ endpoint: name }),
       }),
   };

@@ -1,5 +1,5 @@
 import type { Grapevine, GrapevineError } from '@grapevine/client/connect.ts';
-import { type ConfigSources, loadConfig } from '@grapevine/shared/config/load.ts';
+import { type ConfigSources, loadConfig, requireValidExpressions } from '@grapevine/shared/config/load.ts';
 import type { Config } from '@grapevine/shared/config/schema.ts';
 import { WatchedFiles } from '@grapevine/shared/files/watched-files.ts';
 import { listen } from '@grapevine/shared/http/listen.ts';
@@ -23,13 +23,17 @@ export interface WorkerService<Settings> {
   startPart(name: string, settings: Settings, grapevine: Grapevine): Stoppable & { report(): Promise<object> };
 }
 
-/** Throws `PORT_TAKEN` if the service's port is in use. Parts that change in the configuration file change without a restart. */
+/**
+ * Throws `PORT_TAKEN` if the service's port is in use, and `CONFIG_INVALID` for a syntax error in an expression. Parts that change in the
+ * configuration file change without a restart.
+ */
 export async function startWorkerService<Settings>(
   { name, partsName, registry, settingsIn, startPart }: WorkerService<Settings>,
   config: Config,
   logger: Logger,
   sources: ConfigSources,
 ): Promise<StartedService> {
+  await requireValidExpressions(config, sources);
   const { host, port } = config[name];
   let failure: GrapevineError | undefined;
   const grapevine = connectToGateway(config[name], (error) => {
@@ -65,6 +69,10 @@ export async function startWorkerService<Settings>(
 /** Follows changes of the configuration file, if there is one. */
 async function watchConfig(sources: ConfigSources, logger: Logger): Promise<WatchedFiles<Config> | undefined> {
   if (sources.file === undefined) return undefined;
-  const parse = (): Config => loadConfig(sources);
+  const parse = async (): Promise<Config> => {
+    const config = loadConfig(sources);
+    await requireValidExpressions(config, sources);
+    return config;
+  };
   return WatchedFiles.open({ what: 'configuration file', paths: [sources.file], parse, logger });
 }

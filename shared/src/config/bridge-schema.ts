@@ -2,8 +2,10 @@ import { z } from 'zod';
 import { limits } from '../contracts/limits.ts';
 import { messageFilterSchema } from '../contracts/message-filter.ts';
 import { readableTopicSchema } from '../contracts/queue-api.ts';
+import { topicNameSchema } from '../contracts/topic-name.ts';
 import { topicPatternSchema } from '../contracts/topic-pattern.ts';
 import { isInternalTopic } from '../log/internal-topics.ts';
+import { expressions } from './expressions-schema.ts';
 import { baseUrl, clientTls, file, host, port } from './fields.ts';
 import { deletesRowsOfOthers, outbox } from './outbox-schema.ts';
 import { redisUrl, tlsIsUnused, tlsIsUsed } from './redis-fields.ts';
@@ -64,9 +66,37 @@ const start = z
     'Where a new route begins: with the messages that are published from now on, with all that are stored, or with those since a time. Changes nothing later: the route continues where it was.',
   );
 
+const acks = z
+  .int()
+  .min(1)
+  .max(limits.acks)
+  .default(1)
+  .describe(
+    'Nodes that must have a message on disk before the route continues. Higher: no message is lost with a disk, but each request takes longer.',
+  );
+
+const jsonata = expressions.optional().describe('Filters messages by their content, and reshapes them.');
+
+const trim = z
+  .strictObject({
+    maxLength: z.int().min(1).optional().describe('Entries that the stream keeps.'),
+    maxAgeMs: z.int().min(1_000).optional().describe('Milliseconds for which the stream keeps an entry.'),
+  })
+  .refine(({ maxLength, maxAgeMs }) => (maxLength ?? maxAgeMs) !== undefined, 'expected maxLength or maxAgeMs');
+
+const otherTopic = z.strictObject({
+  topic: topicNameSchema
+    .refine(
+      (name) => !isInternalTopic(name) && !name.startsWith('bridge/'),
+      'expected no topic of the nodes or the bridge',
+    )
+    .describe('Topic of the copies.'),
+  acks,
+});
+
 const outgoing = z
   .strictObject({
-    direction: z.literal('out').describe('Copies topics to the other system.'),
+    direction: z.literal('out').describe('Copies topics to the other system, or to another topic.'),
     topics: z
       .array(topicPatternSchema.refine((name) => !isInternalTopic(name), 'expected no topic of the nodes'))
       .min(1)
@@ -79,7 +109,9 @@ const outgoing = z
       .describe(
         'Copies only messages with this `key`, `author` and `headers`. Cannot change once messages were copied or skipped.',
       ),
+    jsonata,
     start,
+    to: otherTopic.optional().describe('Another topic of this cluster, instead of another system.'),
     nats: z
       .strictObject({
         ...natsServer,
@@ -90,9 +122,15 @@ const outgoing = z
           .describe('Subject of the copies. {topic} stands for the topic, with dots instead of slashes.'),
       })
       .optional(),
-    redis: redis.optional(),
+    redis: redis
+      .safeExtend({ trim: trim.optional().describe('Removes old entries, also if they have not been read.') })
+      .optional(),
   })
-  .refine(({ nats, redis }) => isOne(nats, redis), 'expected nats or redis');
+  .refine(({ nats, redis, to }) => isOne(nats, redis, to), 'expected nats, redis or to')
+  .refine(({ topics, to }) => to === undefined || !topics.includes(to.topic), {
+    path: ['to', 'topic'],
+    error: 'expected a topic that is not one of `topics`',
+  });
 
 const incoming = z
   .strictObject({
@@ -104,14 +142,8 @@ const incoming = z
       })
       .describe('Topic of the copies. {subject} stands for the subject, with slashes instead of dots.'),
     start: start.unwrap().optional().describe(`${start.description} Default: new; with postgres, always all.`),
-    acks: z
-      .int()
-      .min(1)
-      .max(limits.acks)
-      .default(1)
-      .describe(
-        'Nodes that must have a message on disk before the route continues. Higher: no message is lost with a disk, but each request takes longer.',
-      ),
+    jsonata,
+    acks,
     nats: z
       .strictObject({
         ...natsServer,

@@ -4,6 +4,7 @@ import type { z } from 'zod';
 import { GrapevineError } from '../errors/grapevine-error.ts';
 import { decodeText } from '../files/decode-text.ts';
 import { type Position, parseYaml } from '../files/parse-yaml.ts';
+import { expressionProblems } from './expression-problems.ts';
 import { parseWritten } from './parse-written.ts';
 import { type Config, configSchema } from './schema.ts';
 
@@ -32,8 +33,27 @@ export interface ConfigProblem {
 export function loadConfig(sources: ConfigSources): Config {
   const result = checkConfig(sources);
   if (result.config !== undefined) return result.config;
-  const lines = result.problems.map((problem) => `${problem.place}: ${problem.message}`);
-  throw new GrapevineError('CONFIG_INVALID', lines.join('\n'), { extensions: { problems: result.problems } });
+  throw invalid(result.problems);
+}
+
+/** Throws `CONFIG_INVALID` if `checkExpressions` finds problems. */
+export async function requireValidExpressions(config: Config, sources: ConfigSources): Promise<void> {
+  const problems = await checkExpressions(config, sources);
+  if (problems.length > 0) throw invalid(problems);
+}
+
+/** Returns the syntax errors in the JSONata expressions of a configuration that was loaded from `sources`. */
+export async function checkExpressions(config: Config, sources: ConfigSources): Promise<ConfigProblem[]> {
+  return (await expressionProblems(config)).map(({ path, message }) => {
+    const yaml = parseYaml(sources.text ?? readSource(sources.file));
+    const { overrides } = applyEnvironment({}, sources.environment);
+    return { place: placeIn(sources, yaml, overrides, path), message: `${path.join('.')}: ${message}` };
+  });
+}
+
+function invalid(problems: readonly ConfigProblem[]): GrapevineError {
+  const lines = problems.map((problem) => `${problem.place}: ${problem.message}`);
+  return new GrapevineError('CONFIG_INVALID', lines.join('\n'), { extensions: { problems } });
 }
 
 export interface CheckedConfig {
@@ -62,13 +82,22 @@ export function checkConfig(sources: ConfigSources): CheckedConfig {
   if (problems.length > 0) return { text, problems };
   const parsed = parseWritten(configSchema, tree);
   if (parsed.success) return { config: parsed.data, problems: [], text, options: tree };
-  const placeOf = (path: readonly PropertyKey[]): string => {
-    const variable = overrides.get(path.map(String).join('.'));
-    if (variable !== undefined) return variable;
-    const offset = offsetOf(yaml.document.contents, path);
-    return sources.file === undefined ? 'configuration' : at(offset ?? 0);
-  };
+  const placeOf = (path: readonly PropertyKey[]): string => placeIn(sources, yaml, overrides, path);
   return { text, options: tree, problems: parsed.error.issues.flatMap((issue) => explain(issue, placeOf)) };
+}
+
+/** Returns where an option is set. `overrides`: the environment variables by the paths that they set. */
+function placeIn(
+  { file }: ConfigSources,
+  yaml: ReturnType<typeof parseYaml>,
+  overrides: ReadonlyMap<string, string>,
+  path: readonly PropertyKey[],
+): string {
+  const variable = overrides.get(path.map(String).join('.'));
+  if (variable !== undefined) return variable;
+  if (file === undefined) return 'configuration';
+  const { line, column } = yaml.positionOf(offsetOf(yaml.document.contents, path) ?? 0);
+  return `${file}:${line}:${column}`;
 }
 
 function readSource(file: string | undefined): string {

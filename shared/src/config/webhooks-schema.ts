@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { limits } from '../contracts/limits.ts';
 import { messageFilterSchema } from '../contracts/message-filter.ts';
 import { readableTopicSchema } from '../contracts/queue-api.ts';
+import { expressions } from './expressions-schema.ts';
 import { baseUrl, file, host, networks, port } from './fields.ts';
 
 /** Each endpoint waits for messages with a request of its own. */
@@ -45,6 +46,7 @@ const endpoint = z.strictObject({
     .describe(
       'Sends only messages with this `key`, `author` and `headers`. Cannot change once messages were sent or skipped.',
     ),
+  jsonata: expressions.optional().describe('Filters messages by their content, and reshapes them.'),
   ordered: z
     .boolean()
     .default(false)

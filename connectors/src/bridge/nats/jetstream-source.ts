@@ -76,7 +76,8 @@ function requireLimitsRetention({ config: { name, retention } }: StreamInfo): vo
 }
 
 function messageOf({ seq, timeNs, message }: Delivery): SourceMessage {
-  const parts = { position: String(seq), mark: String(timeNs), subject: message.subject, body: message.data };
+  const storedMs = Number(timeNs / 1_000_000n);
+  const parts = { position: String(seq), mark: String(timeNs), storedMs, subject: message.subject, body: message.data };
   try {
     return { ...parts, headers: headersOf(message) };
   } catch (error) {

@@ -52,7 +52,12 @@ export class RedisSource implements Source {
     if (place !== this.place || isLost) throw new Error('The stream was replaced, or has lost entries.');
     const { position, mark } = entries.at(-1) ?? this.#last;
     this.#last = { position, mark };
-    return entries.map(({ fields, ...at }) => ({ ...at, subject: connection.config.key, ...contentOf(fields) }));
+    return entries.map(({ fields, ...at }) => ({
+      ...at,
+      ...(isTime(at.position) && { storedMs: Number.parseInt(at.position, 10) }),
+      subject: connection.config.key,
+      ...contentOf(fields),
+    }));
   }
 
   async close(): Promise<void> {

@@ -14,8 +14,8 @@ before(async () => {
   redis = resources.adopt(await RedisServer.start('--appendonly', 'yes'), (server) => server.stop());
 });
 
-async function openTarget(key: string) {
-  const target = await RedisTarget.open({ url: redis.url, key });
+async function openTarget(key: string, trim?: object) {
+  const target = await RedisTarget.open({ url: redis.url, key, trim });
   resources.defer(() => target.close());
   return target;
 }
@@ -177,4 +177,34 @@ test('a user of Redis needs few permissions to read, and signs in with the name 
   const source = await RedisSource.open(config, 'all');
   resources.defer(() => source.close());
   assert.equal((await source.next()).length, 2);
+});
+
+test('a stream that is trimmed to a length gets no removed copy again, and its reader continues where it was', async () => {
+  const target = await openTarget('short', { maxLength: 2 });
+  await target.store(jobOf('1'), []);
+  const { source, copied } = await copyAll('short');
+  for (const text of ['2', '3', '1']) await target.store(jobOf(text), []);
+  assert.deepEqual(bodiesOf(await read('short', 'all')), ['2', '3']);
+  assert.deepEqual(bodiesOf(await source.next()), ['2', '3']);
+  assert.partialDeepStrictEqual(await openSource('short', copied), {
+    start: { position: copied.position },
+    isRenumbered: false,
+  });
+});
+
+test('a stream that is trimmed by age keeps its recent entries', async () => {
+  const hourMs = 3_600_000;
+  await redis.ask(`XADD recent ${Date.now() - 2 * hourMs}-0 body old`);
+  await redis.ask(`XADD recent ${Date.now() - hourMs / 2}-0 body recent`);
+  await (await openTarget('recent', { maxAgeMs: hourMs })).store(jobOf('new'), []);
+  assert.deepEqual(bodiesOf(await read('recent', 'all')), ['recent', 'new']);
+});
+
+test('a repeated publish is recognized although an expression has made another body of it', async () => {
+  const target = await openTarget('reshaped');
+  const first = jobOf('4 crates', { idempotencyKey: 'k' });
+  const repeated = { ...first, id: 'another', createdAt: new Date(Date.now() + 600_000) };
+  await target.store({ ...first, text: 'first', original: first }, []);
+  await target.store({ ...repeated, text: 'second', original: repeated }, []);
+  assert.deepEqual(bodiesOf(await read('reshaped', 'all')), ['first']);
 });

@@ -1,5 +1,5 @@
 import type { Job } from '@grapevine/client/connect.ts';
-import type { RedisStreamConfig } from '@grapevine/shared/config/schema.ts';
+import type { OutgoingConfig } from '@grapevine/shared/config/schema.ts';
 import { headersOfCopy } from '../copied-headers.ts';
 import { copyIdOf, digestOf, maxIds, repeatMs } from '../copy-id.ts';
 import { bodyOf } from '../message-body.ts';
@@ -9,9 +9,11 @@ import { placeSuffix, RedisConnection } from './redis-connection.ts';
 
 /**
  * Adds an entry and remembers its message in one step, or does nothing if Redis has a copy. KEYS: the stream, and the names of the copies by
- * the time of their entries. ARGV: two names of the message, each with the earliest time at which a copy counts; how many names to keep; the fields.
+ * the time of their entries. ARGV: two names of the message, each with the earliest time at which a copy counts; how many names to keep;
+ * how many entries to keep and for how long, or nothing; the fields.
  *
  * Redis does not undo a script that fails. The first ZADD changes nothing: it fails before the entry is added if the last one would fail.
+ * Trimming comes last for the same reason, and leaves the names alone, so that a removed copy is not added again.
  */
 const addOnce = `
 for i = 1, 3, 2 do
@@ -20,27 +22,34 @@ for i = 1, 3, 2 do
 end
 redis.call('ZADD', KEYS[2], 'XX', 0, '')
 redis.call('ZREMRANGEBYRANK', KEYS[2], 0, -ARGV[5])
-local entry = redis.call('XADD', KEYS[1], '*', unpack(ARGV, 6))
+local entry = redis.call('XADD', KEYS[1], '*', unpack(ARGV, 8))
+local added = string.match(entry, '%d+')
 -- The clock of Redis may be behind.
-local time = math.max(string.match(entry, '%d+'), ARGV[2])
-redis.call('ZADD', KEYS[2], time, ARGV[1], time, ARGV[3])`;
+local time = math.max(added, ARGV[2])
+redis.call('ZADD', KEYS[2], time, ARGV[1], time, ARGV[3])
+if ARGV[6] ~= '' then redis.call('XTRIM', KEYS[1], 'MAXLEN', ARGV[6]) end
+if ARGV[7] ~= '' then redis.call('XTRIM', KEYS[1], 'MINID', string.format('%.0f', math.max(0, added - ARGV[7]))) end`;
+
+type TargetConfig = NonNullable<OutgoingConfig['redis']>;
 
 /** Longest wait for a reply, in milliseconds. The connection's own limit does not end it while other messages are being sent. */
 const defaultReplyMs = 15_000;
 
 /** Copies messages to a stream of Redis. Connects again after any error: the server may have become a replica, for example. */
 export class RedisTarget implements Target {
+  readonly #trim: TargetConfig['trim'];
   readonly #replyMs: number;
   #connection: RedisConnection;
   #opening: Promise<RedisConnection> | undefined;
 
-  private constructor(connection: RedisConnection, replyMs: number) {
+  private constructor(connection: RedisConnection, { trim }: TargetConfig, replyMs: number) {
+    this.#trim = trim;
     this.#connection = connection;
     this.#replyMs = replyMs;
   }
 
-  static async open(config: RedisStreamConfig, replyMs = defaultReplyMs): Promise<RedisTarget> {
-    const target = new RedisTarget(await RedisConnection.open(config), replyMs);
+  static async open(config: TargetConfig, replyMs = defaultReplyMs): Promise<RedisTarget> {
+    const target = new RedisTarget(await RedisConnection.open(config), config, replyMs);
     // Redis accepts connections that it does not serve.
     await target.#use((connection) => connection.place());
     return target;
@@ -60,7 +69,8 @@ export class RedisTarget implements Target {
       typeof body === 'string' ? body : Buffer.from(body),
     ];
     const { key } = this.#connection.config;
-    const values = [...namesOf(message, path).flat().map(String), String(2 * maxIds), ...fields];
+    const { maxLength = '', maxAgeMs = '' } = this.#trim ?? {};
+    const values = [...[...namesOf(message, path).flat(), 2 * maxIds, maxLength, maxAgeMs].map(String), ...fields];
     await this.#use((connection) => connection.send('EVAL', addOnce, '2', key, `${key}:copied`, ...values));
   }
 

@@ -1,0 +1,45 @@
+/** Limits an evaluation from a second thread, because the first one cannot interrupt a regular expression or a built-in function. */
+import { type limitSignals, maxMemoryMiB } from './evaluation.ts';
+
+/** Time between two checks, in milliseconds. A process can fill about 20 MiB in it. */
+const checkMs = 10;
+/** The cells of the shared memory. `running` has the number of the current evaluation, `idle`, or `ended` once it has reached a limit. */
+const [running, timeout] = [0, 1];
+const [idle, ended] = [0, -1];
+
+export interface Usage {
+  processorMs(): number;
+  residentBytes(): number;
+}
+
+/** The side of the thread that evaluates. */
+export class Watched {
+  readonly cells = new Int32Array(new SharedArrayBuffer(2 * Int32Array.BYTES_PER_ELEMENT));
+  #number = 0;
+
+  begin(timeoutMs: number): void {
+    this.#number = (this.#number % 2 ** 30) + 1;
+    Atomics.store(this.cells, timeout, timeoutMs);
+    Atomics.store(this.cells, running, this.#number);
+    Atomics.notify(this.cells, running);
+  }
+
+  /** Returns false if the watchdog is ending the process. A response would make the next evaluation look like the cause. */
+  finish(): boolean {
+    return Atomics.compareExchange(this.cells, running, this.#number, idle) !== ended;
+  }
+}
+
+/** Blocks until an evaluation exceeds a limit, and returns which one. Sleeps while none runs. */
+export function watch(cells: Int32Array, usage: Usage): keyof typeof limitSignals {
+  for (;;) {
+    Atomics.wait(cells, running, idle);
+    const number = Atomics.load(cells, running);
+    const endMs = usage.processorMs() + Atomics.load(cells, timeout);
+    while (number !== idle && Atomics.wait(cells, running, number, checkMs) === 'timed-out') {
+      const isLate = usage.processorMs() > endMs;
+      if (!isLate && usage.residentBytes() <= maxMemoryMiB * 2 ** 20) continue;
+      if (Atomics.compareExchange(cells, running, number, ended) === number) return isLate ? 'time' : 'memory';
+    }
+  }
+}
