@@ -96,7 +96,7 @@ test('a route between topics copies bytes, key and headers once, and never back 
   await messagesIn('east', 1);
   await settled('bridge/east', 'west');
   const replay = ['queue', 'replay', 'bridge/east', '--from', '2020-01-01T00:00:00Z', '--data-dir', cluster.dataDir];
-  assert.equal((await command(...replay))., 0);
+  assert.equal((await command(...replay)).ending, 0);
   await operator.publish('west', 'later', { key: 'k' });
   await messagesIn('east', 2);
   await settled('bridge/west', 'east');
@@ -113,7 +113,7 @@ test('a route between topics copies bytes, key and headers once, and never back 
 test('a copy that the schema of its topic refuses is a dead letter, and the route continues', async () => {
   const file = `${cluster.dataDir}/object.json`;
   await writeFile(file, '{"type": "object"}');
-  assert.equal((await command('schema', 'set', 'checked', file, '--data-dir', cluster.dataDir))., 0);
+  assert.equal((await command('schema', 'set', 'checked', file, '--data-dir', cluster.dataDir)).ending, 0);
   for (const body of [[1], { n: 2 }]) await operator.publish('unchecked', body, { key: 'k' });
   assert.deepEqual(await bodiesIn('checked', 1), [{ n: 2 }]);
   const [letter] = await messagesIn('bridge/checked.dead', 1);
