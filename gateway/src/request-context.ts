@@ -6,6 +6,7 @@ import type { Caller } from './auth/caller.ts';
 import type { ApiKey } from './auth/credentials.ts';
 import type { Credential, StreamWatch, WatchedStream } from './auth/stream-watch.ts';
 import type { CacheVerdict } from './cache/cache-status.ts';
+import type { Cell } from './cells/cell.ts';
 import type { Route } from './routes/route.ts';
 import type { UpstreamResponse } from './upstreams/upstream-response.ts';
 
@@ -27,6 +28,8 @@ export class RequestContext {
   readonly responseHeaders: string[] = [];
   route: Route | undefined = undefined;
   identity: Caller | undefined = undefined;
+  /** The cluster that gets the request, if there are several. */
+  cell: Cell | undefined = undefined;
   /** The caller's credential, and the watch that ends a stream when it becomes invalid. */
   credential: Credential | undefined = undefined;
   streams: StreamWatch | undefined = undefined;

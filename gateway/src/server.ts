@@ -1,10 +1,8 @@
 import { hash } from 'node:crypto';
 import { allRoutes } from '@grapevine/shared/config/all-routes.ts';
-import { revocationUpstreams } from '@grapevine/shared/config/revocations-schema.ts';
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import { watchCertificateExpiry } from '@grapevine/shared/http/certificate-expiry.ts';
 import { listen } from '@grapevine/shared/http/listen.ts';
-import { type Identity, IdentitySigner } from '@grapevine/shared/identity/identity.ts';
 import type { IdentityKeys } from '@grapevine/shared/identity/identity-keys.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
@@ -21,17 +19,19 @@ import {
   exposeUpstreams,
   GatewayMetrics,
 } from './admin/gateway-metrics.ts';
-import { readinessOf } from './admin/readiness.ts';
+import { type ClusterName, type Readiness, readinessOf } from './admin/readiness.ts';
 import { exposeRevocations } from './admin/revocation-metrics.ts';
 import { withAllRevocations } from './auth/all-revocations.ts';
 import { ApiKeyVerifier } from './auth/api-keys.ts';
-import { FollowedRevocations, type RevocationSource } from './auth/followed-revocations.ts';
+import { ClusterRevocations } from './auth/cluster-revocations.ts';
 import type { OpenCredentials } from './auth/open-credentials.ts';
 import { StreamWatch } from './auth/stream-watch.ts';
 import { TokenVerifier } from './auth/token-verifier.ts';
-import { identitySigning, ownServicesOf } from './auth/upstream-identities.ts';
 import type { NotifyWorkers } from './cache/replication.ts';
 import { ResponseCache } from './cache/response-cache.ts';
+import { cellsOf } from './cells/cell.ts';
+import { CellAssignment } from './cells/cell-assignment.ts';
+import { CellKeys } from './cells/cell-keys.ts';
 import { createEdgeApp, type EdgeApp } from './edge/edge-app.ts';
 import { createEdgeServer, setRequestTimeouts } from './edge/edge-server.ts';
 import { Http2Connections } from './edge/http2/http2-connections.ts';
@@ -54,6 +54,7 @@ import { authenticate } from './steps/authenticate.ts';
 import { authorize } from './steps/authorize.ts';
 import { bodyLimit } from './steps/body-limit.ts';
 import { cacheResponses } from './steps/cache.ts';
+import { chooseCell } from './steps/choose-cell.ts';
 import { compose, confinePart } from './steps/compose.ts';
 import { cors } from './steps/cors.ts';
 import { Drain } from './steps/drain.ts';
@@ -61,6 +62,7 @@ import { forward } from './steps/forward.ts';
 import { health } from './steps/health.ts';
 import { identityKeys } from './steps/identity-keys.ts';
 import { ipAccess } from './steps/ip-access.ts';
+import { listCells } from './steps/list-cells.ts';
 import { matchRoute } from './steps/match-route.ts';
 import { Pipelining } from './steps/pipelining.ts';
 import { limitAddress, limitPrincipal, limitRoute } from './steps/rate-limit.ts';
@@ -73,8 +75,8 @@ import { traceRequest } from './steps/trace-request.ts';
 import { wellFormed } from './steps/well-formed.ts';
 import { Discovery } from './upstreams/discovery.ts';
 import { Forwarder } from './upstreams/forwarder.ts';
+import { openUpstreams } from './upstreams/open-upstreams.ts';
 import { UpstreamFleet } from './upstreams/upstream-fleet.ts';
-import { UpstreamPool } from './upstreams/upstream-pool.ts';
 
 export interface GatewayDependencies {
   readonly config: GatewayConfig;
@@ -82,6 +84,8 @@ export interface GatewayDependencies {
   openCredentials(auth: GatewayConfig['auth']): Promise<OpenCredentials>;
   /** Keys that sign callers' identities for the BFFs. */
   readonly edgeKeys: IdentityKeys;
+  /** `secrets.rotateAfterMs`, for the edge keys of cells. */
+  readonly rotateAfterMs: number;
   /** Whether routes marked `developmentOnly` are served. */
   readonly development: boolean;
   readonly clock: Clock;
@@ -108,8 +112,8 @@ export interface Gateway extends Stoppable {
   readonly port: number;
   readonly current: GenerationParts;
   readonly draining: boolean;
-  /** Whether it rejects all credentials, because it has not loaded the revocations of the cluster. */
-  readonly lacksRevocations: boolean;
+  /** The clusters whose credentials it rejects, because it has not loaded their revocations. */
+  readonly loadingRevocations: readonly ClusterName[];
   /** Checks certificates and credential files now. */
   reloadFiles(): Promise<void>;
   /**
@@ -151,7 +155,7 @@ export async function startGateway(dependencies: GatewayDependencies): Promise<G
   handleProtocolErrors(server, pipelining, logger);
   exposeLoad(metrics, () => current.parts.load.status(), limitConnections(server, config));
   try {
-    await revocations.start(() => revocationSourceOf(current.parts));
+    await revocations.follow(current.parts.clusters);
     const http = await listen(server, {
       name: 'gateway',
       host: config.host,
@@ -170,11 +174,11 @@ export async function startGateway(dependencies: GatewayDependencies): Promise<G
       get draining() {
         return drain.draining;
       },
-      get lacksRevocations() {
-        return revocations.isIncomplete;
+      get loadingRevocations() {
+        return revocations.loading;
       },
       reloadFiles: async () => {
-        await Promise.all([certificates.reload(), current.parts.credentials.reload()]);
+        await Promise.all([certificates.reload(), current.parts.credentials.reload(), shared.cellKeys.reload()]);
       },
       prepare: async (next) => {
         const generation = await openGeneration(next, dependencies, shared);
@@ -182,6 +186,7 @@ export async function startGateway(dependencies: GatewayDependencies): Promise<G
           commit: () => {
             const before = current;
             current = generation;
+            void revocations.follow(current.parts.clusters);
             setRequestTimeouts(server, next);
             before.retire();
           },
@@ -213,12 +218,6 @@ export async function startGateway(dependencies: GatewayDependencies): Promise<G
   }
 }
 
-function revocationSourceOf({ config, upstreams }: GenerationParts): RevocationSource {
-  const names = revocationUpstreams(config);
-  const bffs = names.length === 0 ? undefined : names.flatMap((name) => upstreams.group(name).instances);
-  return { bffs, isRequired: config.revocations.required };
-}
-
 /** Parts that all generations share. */
 interface SharedParts {
   readonly pipelining: Pipelining;
@@ -227,7 +226,8 @@ interface SharedParts {
   readonly countFailedPart: ReturnType<typeof exposeFailedParts>;
   readonly fleet: UpstreamFleet;
   readonly discovery: Discovery;
-  readonly revocations: FollowedRevocations;
+  readonly cellKeys: CellKeys;
+  readonly revocations: ClusterRevocations;
   readonly authentications: RefCountedMap<Promise<Authentication>>;
   readonly limiters: RefCountedMap<KeyedRateLimiter>;
   readonly apiKeyRates: RefCountedMap<ApiKeyRates>;
@@ -245,12 +245,9 @@ interface Authentication {
 }
 
 function createSharedParts(
-  { config, clock, random, logger, metrics, edgeKeys }: GatewayDependencies,
-  { upstreams: certificates }: GatewayCertificates,
+  { clock, random, logger, metrics, rotateAfterMs }: GatewayDependencies,
+  { upstreams: tls }: GatewayCertificates,
 ): SharedParts {
-  const tls = certificates === undefined ? undefined : { certificates, upstreams: config.upstreamTls?.upstreams ?? [] };
-  const signer = new IdentitySigner(edgeKeys, 'bff', clock);
-  const gatewayItself: Identity = { subject: 'gateway', scopes: [] };
   const closeAuthentication = async (authentication: Promise<Authentication>): Promise<void> => {
     const { credentials, signIn } = await authentication;
     await Promise.all([credentials.stop(), signIn?.keyFile.stop()]);
@@ -260,9 +257,10 @@ function createSharedParts(
     drain: new Drain(),
     requestMetrics: new GatewayMetrics(metrics),
     countFailedPart: exposeFailedParts(metrics),
-    fleet: new UpstreamFleet({ clock, random, tls, signIdentity: () => signer.sign(gatewayItself) }),
+    fleet: new UpstreamFleet({ clock, random, tls }),
     discovery: new Discovery(logger),
-    revocations: new FollowedRevocations({ sign: (identity) => signer.sign(identity), clock, logger }),
+    cellKeys: new CellKeys({ rotateAfterMs, clock, logger }),
+    revocations: new ClusterRevocations({ clock, logger }),
     authentications: new RefCountedMap((authentication) => {
       // If it could not be opened, there is nothing to close, and the error was already reported.
       closeAuthentication(authentication).catch((error: unknown) =>
@@ -285,8 +283,10 @@ async function openGeneration(
   const { development, clock, random, logger, openPoints, tracing, notifyWorkers: notify } = dependencies;
   const { auth, rateLimit } = config;
   using resources = new DisposableStack();
+  const cells = cellsOf(config);
+  const assignment = CellAssignment.of(config);
   const openAuthentication = async (): Promise<Authentication> => {
-    const credentials = withAllRevocations(await dependencies.openCredentials(auth), shared.revocations);
+    const credentials = withAllRevocations(await dependencies.openCredentials(auth), shared.revocations, assignment);
     const tokens = new TokenVerifier(credentials, auth, clock);
     const apiKeys = new ApiKeyVerifier(credentials, clock);
     const signIn = await openSignIn(auth, credentials, dependencies).catch(async (error: unknown) => {
@@ -298,19 +298,12 @@ async function openGeneration(
     return { credentials, tokens, apiKeys, streams, signIn };
   };
   const { credentials, tokens, apiKeys, streams, signIn } = await resources.use(
-    shared.authentications.acquire(JSON.stringify(auth), openAuthentication),
+    shared.authentications.acquire(JSON.stringify([auth, assignment?.id]), openAuthentication),
   ).value;
 
   const routes = new RouteTable(config, { development });
-  const { retry, breaker, ejection, healthCheck } = config;
-  const times = { connectMs: config.upstreamTimeoutMs, maxInFlight: config.upstreamMaxInFlight };
-  const http2Upstreams = allRoutes(config).flatMap(({ engine, upstream }) =>
-    engine === 'http2' && upstream !== undefined ? [upstream] : [],
-  );
-  const ownServices = ownServicesOf(config);
-  const poolOptions = { ...times, retry, breaker, ejection, healthCheck, http2Upstreams, ownServices };
-  const sources = await shared.discovery.acquireAll(config.upstreams, resources);
-  const upstreams = resources.use(new UpstreamPool(sources, poolOptions, shared.fleet, { clock, random }));
+  const opened = await openUpstreams(config, { ...dependencies, ...shared }, resources);
+  const { upstreams, upstreamsId, signIdentity, ownServices, clusters } = opened;
   const limiter = (name: string, rate: Rate): KeyedRateLimiter => {
     const make = (): KeyedRateLimiter => new KeyedRateLimiter(name, rate, rateLimit.maxKeys, openPoints);
     return resources.use(shared.limiters.acquire(JSON.stringify([name, rate, rateLimit.maxKeys]), make)).value;
@@ -322,6 +315,7 @@ async function openGeneration(
     ...signIn,
     gate: new SessionGate(signIn.sessions, signIn.config.publicUrl, config.cors),
     revocations: shared.revocations,
+    cells: assignment,
     clock,
     byAddress,
     bySignIn: limiter('sign-in', signIn.config.rate),
@@ -333,9 +327,9 @@ async function openGeneration(
     [byAddress, byPrincipal, ...byApiKey.limiters, ...byRoute.values(), signInParts?.bySignIn].flatMap(
       (limiter) => limiter?.status() ?? [],
     );
-  const forwarder = new Forwarder(upstreams, identitySigning(dependencies.edgeKeys, ownServices, clock), config, clock);
+  const forwarder = new Forwarder(upstreams, signIdentity, config, clock);
   // Cached responses remain valid only while routes and upstreams stay the same.
-  const cacheKey = JSON.stringify([config.cache, allRoutes(config), config.upstreams, poolOptions]);
+  const cacheKey = JSON.stringify([config.cache, allRoutes(config), upstreamsId]);
   const makeCache = (): ResponseCache =>
     new ResponseCache(config.cache, clock, notify && { id: hash('sha256', cacheKey), notify });
   const cache = resources.use(shared.caches.acquire(cacheKey, makeCache)).value;
@@ -346,10 +340,15 @@ async function openGeneration(
   const trace = traceRequest(tracing);
   const log = accessLog(logger, shared.requestMetrics, clock);
   const match = matchRoute(routes);
-  const admission = [
-    bodyLimit(config.maxBodyBytes),
+  const readiness = (): Readiness => readinessOf(upstreams.status(), shared.revocations.loading);
+  const identification = [
     limitAddress(byAddress),
     authenticate(tokens, apiKeys, streams, signInParts?.gate),
+    chooseCell(cells, upstreams),
+  ].filter((step) => step !== undefined);
+  const admission = [
+    bodyLimit(config.maxBodyBytes),
+    ...identification,
     authorize(),
     shedLoad(load, random),
     limitPrincipal({
@@ -365,9 +364,7 @@ async function openGeneration(
   const steps = [
     shared.pipelining.step,
     shared.drain.step,
-    health(config.healthPath, () =>
-      shared.drain.draining ? { status: 'draining' } : readinessOf(upstreams.status(), shared.revocations.isIncomplete),
-    ),
+    health(config.healthPath, () => (shared.drain.draining ? { status: 'draining' } : readiness())),
     trace,
     requestId(random),
     log,
@@ -377,12 +374,13 @@ async function openGeneration(
     identityKeys(dependencies.edgeKeys, ownServices),
     cors(config.cors),
     serveSignIn(signInParts, logger),
+    listCells(cells, { identification, readiness, onError: problemSender(logger) }),
     match,
     ...admission,
     compose(routes, config.deadlineMs, { app: partApp, countFailure: shared.countFailedPart }),
     ...forwarding,
   ].filter((step) => step !== undefined);
-  const parts = { config, routes, upstreams, rates, load, cache, credentials };
+  const parts = { config, routes, upstreams, clusters, rates, load, cache, credentials };
   return new Generation(parts, createEdgeApp(steps, problemSender(logger)), resources.move());
 }
 

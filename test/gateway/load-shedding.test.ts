@@ -57,7 +57,7 @@ test('behind a slow upstream, excess requests are rejected immediately, and oper
   assert.equal((await fetch(`${gateway.adminUrl}/healthz`)).status, 200);
   const { inFlight, shed } = await load();
   assert.equal(inFlight, 11);
-  assert.deepEqual(shed, { 'in-flight': 2, streams: 0, route: 0, 'loop-delay': 0 });
+  assert.deepEqual(shed, { 'in-flight': 2, streams: 0, cell: 0, route: 0, 'loop-delay': 0 });
   release();
   for (const response of await Promise.all(waiting)) assert.equal(response.status, 200);
   assert.equal(gateway.web.started(), 11);

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { publicIdentityKeys, ServiceIdentitySigner } from '@grapevine/gateway/auth/service-identity.ts';
-import { ownServicesOf } from '@grapevine/gateway/auth/upstream-identities.ts';
 import { type RecordingUpstream, startRecordingUpstream } from '@grapevine/gateway/testing/recording-upstream.ts';
 import { edgeKeys, type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
+import { allUpstreams } from '@grapevine/shared/config/all-upstreams.ts';
 import { configSchema } from '@grapevine/shared/config/schema.ts';
 import { fixedKey } from '@grapevine/shared/identity/identity-keys.fixture.ts';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
@@ -116,7 +116,9 @@ test('the upstreams of gateway.routes stay BFFs, unless gateway.bffs leaves them
   const upstreams = { canary: [shop.url], shop: [shop.url] };
   const routes = [{ name: 'canary', path: '/**', upstream: 'canary', scopes: 'public' }];
   const own = (more: object): readonly string[] =>
-    ownServicesOf(configSchema.parse({ gateway: { upstreams, ...more } }).gateway);
+    allUpstreams(configSchema.parse({ gateway: { upstreams, ...more } }).gateway).flatMap(({ name, isBff }) =>
+      isBff ? [] : [name],
+    );
   assert.deepEqual(own({}), ['canary', 'shop']);
   assert.deepEqual(own({ routes }), ['shop']);
   assert.deepEqual(own({ routes, bffs: ['web', 'mobile'] }), ['canary', 'shop']);

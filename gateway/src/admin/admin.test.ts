@@ -40,8 +40,8 @@ test('upstreams show breakers and load', async () => {
   const mobile = { ...web, url: gateway.mobile.url, window: { ...window, requests: 0 } };
   assert.deepEqual(await read('/upstreams'), {
     upstreams: [
-      { name: 'web', attempts, instances: [web] },
-      { name: 'mobile', attempts, instances: [mobile] },
+      { name: 'web', isBff: true, attempts, instances: [web] },
+      { name: 'mobile', isBff: true, attempts, instances: [mobile] },
     ],
   });
 });
@@ -52,6 +52,7 @@ test('routes are shown as configured, with their defaults', async () => {
     routes.find(({ name }) => name === 'mobile'),
     {
       name: 'mobile',
+      isBff: true,
       path: '/mobile/v1/**',
       methods: ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS'],
       headers: {},
@@ -86,7 +87,7 @@ test('limits show the rates, how many keys they count, and the load', async () =
     maxLoopDelayMs: 60_000,
     inFlight: 0,
     streams: 0,
-    shed: { 'in-flight': 0, streams: 0, route: 0, 'loop-delay': 0 },
+    shed: { 'in-flight': 0, streams: 0, cell: 0, route: 0, 'loop-delay': 0 },
   });
   assert.deepEqual(limits, {
     countedIn: 'memory',

@@ -12,14 +12,19 @@ import type { UpstreamStatus } from '../upstreams/upstream-pool.ts';
 /** From a cache hit on loopback (0.5 ms) to the upstream timeout. */
 const secondsBuckets = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30];
 
+/** Series have the label `cell` only if they concern one. */
+export function cellLabel(cell: string | undefined): { cell?: string } {
+  return cell === undefined ? {} : { cell };
+}
+
 /** Metrics of requests, with few labels: one series per route and status class, never per path or principal. */
 export class GatewayMetrics {
   /** Requests and streams that are open now. */
   inFlight = 0;
-  readonly #requests: Histogram<'route' | 'status'>;
-  readonly #refusals: Counter<'code'>;
+  readonly #requests: Histogram<'route' | 'status' | 'cell'>;
+  readonly #refusals: Counter<'code' | 'cell'>;
   readonly #callers: Counter<'proof'>;
-  readonly #costs: Counter<'route'>;
+  readonly #costs: Counter<'route' | 'cell'>;
 
   constructor(registry: Registry) {
     const registers = [registry];
@@ -32,13 +37,13 @@ export class GatewayMetrics {
       name: 'grapevine_gateway_request_seconds',
       help: 'Time from the head of a request to the end of its response; to its beginning for event streams and WebSockets.',
       buckets: secondsBuckets,
-      labelNames: ['route', 'status'],
+      labelNames: ['route', 'status', 'cell'],
       registers,
     });
     this.#refusals = new Counter({
       name: 'grapevine_gateway_refusals_total',
       help: 'Requests for which the gateway itself returned an error, by code.',
-      labelNames: ['code'],
+      labelNames: ['code', 'cell'],
       registers,
     });
     this.#callers = new Counter({
@@ -51,18 +56,20 @@ export class GatewayMetrics {
     this.#costs = new Counter({
       name: 'grapevine_gateway_cost_total',
       help: 'Cost of operations as reported by upstreams, by route.',
-      labelNames: ['route'],
+      labelNames: ['route', 'cell'],
       registers,
     });
   }
 
-  observe({ route, errorCode, identity, apiKey, hasSession, cost }: RequestContext, status: number, ms: number): void {
+  observe(context: RequestContext, status: number, ms: number): void {
+    const { route, errorCode, identity, apiKey, hasSession, cost, cell } = context;
     const name = route?.name ?? 'none';
-    this.#requests.observe({ route: name, status: `${Math.floor(status / 100)}xx` }, ms / 1_000);
-    if (errorCode !== undefined) this.#refusals.inc({ code: errorCode });
+    const labels = { route: name, status: `${Math.floor(status / 100)}xx` };
+    this.#requests.observe(cell === undefined ? labels : { ...labels, cell: cell.name }, ms / 1_000);
+    if (errorCode !== undefined) this.#refusals.inc({ code: errorCode, ...cellLabel(cell?.name) });
     const proof = apiKey !== undefined ? 'api-key' : hasSession ? 'session' : 'token';
     this.#callers.inc({ proof: identity === undefined ? 'none' : proof });
-    if (cost > 0) this.#costs.inc({ route: name }, cost);
+    if (cost > 0) this.#costs.inc({ route: name, ...cellLabel(cell?.name) }, cost);
   }
 }
 
@@ -70,10 +77,10 @@ const openness = { closed: 0, 'half-open': 0.5, open: 1 };
 
 /** Exposes the breakers and the load of the instances. */
 export function exposeUpstreams(registry: Registry, status: () => readonly UpstreamStatus[]): void {
-  const labelNames = ['upstream', 'target'];
+  const labelNames = ['upstream', 'target', 'cell'];
   const instances = (): (readonly [labels: Sample[0], instance: InstanceStatus])[] =>
-    status().flatMap(({ name, instances }) =>
-      instances.map((one) => [{ upstream: name, target: one.url }, one] as const),
+    status().flatMap(({ name, cell, instances }) =>
+      instances.map((one) => [{ upstream: name, target: one.url, ...cellLabel(cell) }, one] as const),
     );
   const ofEach = (value: (instance: InstanceStatus) => number) => (): Sample[] =>
     instances().map(([labels, instance]) => [labels, value(instance)]);
@@ -150,7 +157,7 @@ export function exposeLoad(registry: Registry, load: () => LoadStatus, refusedCo
   });
   exposeCounter(registry, {
     name: 'grapevine_gateway_shed_total',
-    help: 'Requests rejected because of overload: too many open requests, in total or on their route, too many streams, or a late event loop.',
+    help: 'Requests rejected because of overload: too many open requests, in total, in their cell or on their route, too many streams, or a late event loop.',
     labelNames: ['reason'],
     samples: () => samplesBy('reason', load().shed),
   });

@@ -1,19 +1,25 @@
-import { exposeGauge } from '@grapevine/shared/telemetry/scraped-metrics.ts';
+import { exposeGauge, type Sample } from '@grapevine/shared/telemetry/scraped-metrics.ts';
 import type { Registry } from 'prom-client';
-import { type FollowedRevocations, followStates } from '../auth/followed-revocations.ts';
+import type { ClusterRevocations } from '../auth/cluster-revocations.ts';
+import { followStates } from '../auth/followed-revocations.ts';
+import { cellLabel } from './gateway-metrics.ts';
 
-export function exposeRevocations(registry: Registry, followed: FollowedRevocations): void {
+export function exposeRevocations(registry: Registry, { byCell }: ClusterRevocations): void {
   exposeGauge(registry, {
     name: 'grapevine_gateway_revocations',
     help: 'Revocations of the cluster that the gateway applies, without those of its file.',
     aggregator: 'max',
-    samples: () => [[{}, followed.size]],
+    labelNames: ['cell'],
+    samples: () => [...byCell].map(([cell, { size }]) => [cellLabel(cell), size]),
   });
   exposeGauge(registry, {
     name: 'grapevine_gateway_revocations_state',
     help: '1 for the state in which a worker follows the revocations of the cluster: off, loading, following, unsupported or cut-off.',
     aggregator: 'max',
-    labelNames: ['state'],
-    samples: () => followStates.map((state) => [{ state }, Number(state === followed.state)]),
+    labelNames: ['state', 'cell'],
+    samples: () =>
+      [...byCell].flatMap(([cell, followed]) =>
+        followStates.map((state): Sample => [{ state, ...cellLabel(cell) }, Number(state === followed.state)]),
+      ),
   });
 }

@@ -1,19 +1,23 @@
-import type { FollowedRevocations } from './followed-revocations.ts';
+import type { CellAssignment } from '../cells/cell-assignment.ts';
+import type { ClusterRevocations } from './cluster-revocations.ts';
 import type { OpenCredentials } from './open-credentials.ts';
 
-/** Returns credentials whose revocations are those of their file and those of the cluster. */
-export function withAllRevocations(credentials: OpenCredentials, followed: FollowedRevocations): OpenCredentials {
+/** Returns credentials whose revocations are those of their file and those of their cluster, which `cells` says if there are several. */
+export function withAllRevocations(
+  credentials: OpenCredentials,
+  followed: ClusterRevocations,
+  cells: CellAssignment | undefined,
+): OpenCredentials {
   const listeners = new DisposableStack();
   return {
     ...credentials,
+    cells,
     get apiKeys() {
       return credentials.apiKeys;
     },
     revocations: {
       covers: (credential) => credentials.revocations.covers(credential) || followed.covers(credential),
-      get isIncomplete() {
-        return followed.isIncomplete;
-      },
+      isIncomplete: (credential) => followed.isIncomplete(credential),
     },
     onChange: (listener) => {
       credentials.onChange(listener);

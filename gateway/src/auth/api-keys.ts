@@ -3,6 +3,7 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { apiKeyFileSchema, apiKeyHash, apiKeyIdOf } from '@grapevine/shared/identity/api-key.ts';
 import { distinctScopes } from '@grapevine/shared/identity/scopes.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { CellAssignment } from '../cells/cell-assignment.ts';
 import { readCredentials, unusableCredentials } from './credential-file.ts';
 import type { ApiKey, ApiKeySet, Credentials } from './credentials.ts';
 import { reservedSubjectReason } from './issuers.ts';
@@ -17,7 +18,7 @@ const unknownKeyHash = new Uint8Array(32);
 export function parseApiKeys(text: string, path: string, issuerNames: readonly string[] = []): ApiKeySet {
   const keys = new Map<string, ApiKey>();
   const { keys: entries } = readCredentials(apiKeyFileSchema, text, what, path);
-  for (const { id, sha256, subject, scopes, ownScopes, rate, expires } of entries) {
+  for (const { id, sha256, subject, scopes, ownScopes, cell, rate, expires } of entries) {
     if (keys.has(id)) throw unusableCredentials(what, path, `two keys have the id ${id}`);
     const reason = reservedSubjectReason(subject, issuerNames);
     if (reason !== undefined) throw unusableCredentials(what, path, `key ${id}: ${reason}`);
@@ -25,6 +26,7 @@ export function parseApiKeys(text: string, path: string, issuerNames: readonly s
       id,
       hash: Buffer.from(sha256, 'hex'),
       identity: { subject, scopes: distinctScopes(scopes), ...(ownScopes && { ownScopes }) },
+      cell,
       rate,
       expiresMs: expires === undefined ? Number.POSITIVE_INFINITY : Date.parse(expires),
     });
@@ -32,30 +34,43 @@ export function parseApiKeys(text: string, path: string, issuerNames: readonly s
   return keys;
 }
 
+type ApiKeyCredentials = Pick<Credentials, 'apiKeys' | 'revocations' | 'cells'>;
+
 /** Checks API keys against the current set. */
 export class ApiKeyVerifier {
-  readonly #credentials: Pick<Credentials, 'apiKeys' | 'revocations'>;
+  readonly #credentials: ApiKeyCredentials;
   readonly #clock: Clock;
+  /** A key keeps one identity, for which signed headers are reused. */
+  readonly #inCells = new WeakMap<ApiKey, ApiKey>();
 
-  constructor(credentials: Pick<Credentials, 'apiKeys' | 'revocations'>, clock: Clock) {
+  constructor(credentials: ApiKeyCredentials, clock: Clock) {
     this.#credentials = credentials;
     this.#clock = clock;
   }
 
   /**
-   * Returns the key that `text` proves. Throws `UNAUTHENTICATED` or `REVOKED`. Wrong secrets and unknown ids take the
+   * Returns the key that `text` proves. Throws `UNAUTHENTICATED`, `UNKNOWN_CELL` or `REVOKED`. Wrong secrets and unknown ids take the
    * same time.
    */
   verify(text: string): ApiKey {
-    const { apiKeys, revocations } = this.#credentials;
+    const { apiKeys, revocations, cells } = this.#credentials;
     const id = apiKeyIdOf(text);
     if (id === undefined) throw invalidApiKey('it must have the form gvk_<id>_<secret>');
     const key = apiKeys.get(id);
     if (!timingSafeEqual(apiKeyHash(text), key?.hash ?? unknownKeyHash) || key === undefined)
       throw invalidApiKey('it is unknown');
     if (this.#clock.wallMs() >= key.expiresMs) throw invalidApiKey('it has expired');
-    rejectRevoked(revocations, { apiKeyId: id, subject: key.identity.subject });
-    return key;
+    const valid = cells === undefined ? key : this.#inCell(key, cells);
+    const { subject, cell } = valid.identity;
+    rejectRevoked(revocations, { apiKeyId: id, subject, cell });
+    return valid;
+  }
+
+  #inCell(key: ApiKey, cells: CellAssignment): ApiKey {
+    return this.#inCells.getOrInsertComputed(key, () => ({
+      ...key,
+      identity: { ...key.identity, cell: cells.ofApiKey(key.cell) },
+    }));
   }
 }
 

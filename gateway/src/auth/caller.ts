@@ -9,4 +9,6 @@ export interface Caller extends Identity {
   readonly ownScopes?: readonly string[];
   /** The verified claims of its token. API keys have none. */
   readonly claims?: Claims;
+  /** The only cell in which its credential is valid; undefined without cells. */
+  readonly cell?: string | undefined;
 }

@@ -15,13 +15,13 @@ import { type Issuer, qualified, reservedSubjectReason } from './issuers.ts';
 const maxSubjectLength = 256;
 
 /** Returns the caller that the verified `claims` of `issuer` describe. Throws `UNAUTHENTICATED` saying what is wrong with them. */
-export function callerOf(claims: Claims, issuer: Issuer): Caller {
+export function callerOf(claims: Claims, issuer: Issuer, cell?: string): Caller {
   const subject = principalOf(claims, issuer);
   const scopes = scopesIn(claims, issuer.claims, subject);
   const { length } = scopes.join(' ');
   if (length > maxScopesLength)
     throw invalidToken(`its scopes have ${length} characters, expected at most ${maxScopesLength}`);
-  return { subject, scopes, ownScopes: ownScopesIn(claims, issuer.claims), claims };
+  return { subject, scopes, ownScopes: ownScopesIn(claims, issuer.claims), claims, ...(cell && { cell }) };
 }
 
 /** Returns the id under which a token can be revoked, if it has one. Throws `UNAUTHENTICATED` for an invalid one. */

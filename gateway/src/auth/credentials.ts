@@ -1,3 +1,4 @@
+import type { CellAssignment } from '../cells/cell-assignment.ts';
 import type { Rate } from '../limits/point-store.ts';
 import type { Caller } from './caller.ts';
 import type { Revocations } from './revocations.ts';
@@ -8,6 +9,8 @@ export interface ApiKey {
   readonly id: string;
   readonly hash: Uint8Array;
   readonly identity: Caller;
+  /** As in the file, where it may be a value that stands for a cell. */
+  readonly cell?: string | undefined;
   /** Replaces the rate of its principal. */
   readonly rate: Rate | undefined;
   /** First wall-clock millisecond at which the key is no longer valid. */
@@ -25,4 +28,6 @@ export interface Credentials {
   readonly issuerKeys?: ReadonlyMap<string, TokenKeys>;
   readonly apiKeys: ApiKeySet;
   readonly revocations: Revocations;
+  /** Undefined without cells. */
+  readonly cells?: CellAssignment | undefined;
 }

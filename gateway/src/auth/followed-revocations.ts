@@ -80,7 +80,8 @@ export class FollowedRevocations implements Revocations {
     return this.#index.size;
   }
 
-  get isIncomplete(): boolean {
+  /** Whether credentials must be rejected, because the list is not loaded. */
+  get isLoading(): boolean {
     return this.#state === 'loading' && this.#source().isRequired;
   }
 

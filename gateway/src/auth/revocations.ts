@@ -14,13 +14,15 @@ export interface Revocable {
   readonly issuedAtMs?: number | undefined;
   /** The principal, with all its credentials. */
   readonly subject: string;
+  /** The cell whose revocations apply, if there are cells. */
+  readonly cell?: string | undefined;
 }
 
 /** Credentials that were revoked before they expired. Each call uses the current list. */
 export interface Revocations {
   covers(credential: Revocable): boolean;
-  /** Whether any credential may be revoked, because the list was not loaded yet. */
-  readonly isIncomplete?: boolean;
+  /** Whether the credential may be revoked, because its list was not loaded yet. */
+  isIncomplete?(credential: Revocable): boolean;
 }
 
 const what = 'revocation list';
@@ -59,7 +61,7 @@ export function parseRevocations(text: string, path: string, before?: Revocation
 /** Throws `REVOKED` if the credential was revoked, and `UNAVAILABLE` while that is unknown. */
 export function rejectRevoked(revocations: Revocations, credential: Revocable): void {
   if (revocations.covers(credential)) throw new GrapevineError('REVOKED', 'These credentials were revoked.');
-  if (revocations.isIncomplete !== true) return;
+  if (revocations.isIncomplete?.(credential) !== true) return;
   const message = 'The gateway has just started, and cannot reach the cluster to learn which credentials are revoked.';
   throw new GrapevineError('UNAVAILABLE', message, { retryAfterSeconds: 1 });
 }

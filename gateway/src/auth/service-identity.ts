@@ -40,10 +40,10 @@ export class ServiceIdentitySigner {
   }
 
   /** jose signs only asynchronously, and requests are forwarded without waiting. */
-  #make({ subject, scopes, ownScopes = [] }: Caller, { privateKey, publicJwk }: KeyPair, iat: number): string {
+  #make({ subject, scopes, ownScopes = [], cell }: Caller, { privateKey, publicJwk }: KeyPair, iat: number): string {
     const header = { alg: serviceIdentity.algorithm, typ: serviceIdentity.type, kid: publicJwk.kid };
     const scope = [...scopes, ...ownScopes].join(' ');
-    const claims = { sub: subject, scope, aud: this.#upstream, iat, exp: iat + serviceIdentity.lifetimeSeconds };
+    const claims = { sub: subject, scope, cell, aud: this.#upstream, iat, exp: iat + serviceIdentity.lifetimeSeconds };
     const text = [header, claims].map((part) => Buffer.from(JSON.stringify(part)).toString('base64url')).join('.');
     return `${text}.${sign(null, Buffer.from(text), privateKey).toString('base64url')}`;
   }

@@ -28,7 +28,13 @@ interface LastCheck {
 /** Milliseconds between two looks at the clock, which can be set at any time. A stream can outlive its expiry by this much. */
 const tickMs = 1_000;
 /** `UNAVAILABLE`: the key that verified the token was removed, while those of an issuer cannot be fetched. */
-const rejections: ReadonlySet<string> = new Set(['UNAUTHENTICATED', 'REVOKED', 'SIGNED_OUT', 'UNAVAILABLE']);
+const rejections: ReadonlySet<string> = new Set([
+  'UNAUTHENTICATED',
+  'REVOKED',
+  'SIGNED_OUT',
+  'UNKNOWN_CELL',
+  'UNAVAILABLE',
+]);
 
 /**
  * Ends streams, long polls and WebSockets when their caller's credential becomes invalid (it expired, was revoked, or its key was
@@ -111,8 +117,9 @@ export class StreamWatch {
   }
 }
 
-function keepsScopes({ scopes, ownScopes = [] }: Caller, now: Caller): boolean {
+function keepsScopes({ scopes, ownScopes = [], cell }: Caller, now: Caller): boolean {
   return (
+    cell === now.cell &&
     scopes.every((scope) => includesScope(now.scopes, scope)) &&
     ownScopes.every((scope) => now.ownScopes?.includes(scope))
   );

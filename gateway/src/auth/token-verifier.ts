@@ -43,7 +43,7 @@ const charactersPerEntry = 2_048;
  */
 const tokenPattern = /^[\w.~+/-]+=*$/;
 
-type TokenCredentials = Pick<Credentials, 'tokenKeys' | 'issuerKeys' | 'revocations'>;
+type TokenCredentials = Pick<Credentials, 'tokenKeys' | 'issuerKeys' | 'revocations' | 'cells'>;
 
 /**
  * Verifies bearer tokens (JWT, RFC 7519), each with the keys and rules of the issuer that it names. Valid tokens are
@@ -74,7 +74,7 @@ export class TokenVerifier {
     return this.#cached(token)?.identity;
   }
 
-  /** Returns the identity that `token` proves. Throws `UNAUTHENTICATED` saying what is wrong with it, or `REVOKED`. */
+  /** Returns the identity that `token` proves. Throws `UNAUTHENTICATED` saying what is wrong with it, `UNKNOWN_CELL` or `REVOKED`. */
   async verify(token: string): Promise<Caller> {
     return (await this.inspect(token)).identity;
   }
@@ -92,7 +92,8 @@ export class TokenVerifier {
   /** False after any change of the keys, because the one that was used may be gone. Fetching a new key is such a change too. */
   isStillValid({ revocable, expiresMs, keys, keysVersion }: VerifiedToken): boolean {
     const { revocations } = this.#credentials;
-    return keysVersion === keys.version && this.#clock.wallMs() < expiresMs && !revocations.covers(revocable);
+    if (keysVersion !== keys.version || this.#clock.wallMs() >= expiresMs) return false;
+    return !revocations.covers(revocable) && revocations.isIncomplete?.(revocable) !== true;
   }
 
   #cached(token: string): VerifiedToken | undefined {
@@ -113,11 +114,12 @@ export class TokenVerifier {
       requiredClaims: ['exp'],
     });
     const tokenId = tokenIdOf(claims, issuer);
-    const identity = callerOf(claims, issuer);
+    const cell = this.#credentials.cells?.ofClaims(claims, issuer.name);
+    const identity = callerOf(claims, issuer, cell);
     const { exp = Number.NaN, iat } = claims;
     if (!Number.isFinite(exp)) throw invalidToken('its exp must be a finite number');
     const issuedAtMs = iat === undefined ? undefined : iat * 1_000;
-    const revocable = { subject: identity.subject, tokenId, tokenDigest: tokenDigest(token), issuedAtMs };
+    const revocable = { subject: identity.subject, tokenId, tokenDigest: tokenDigest(token), issuedAtMs, cell };
     rejectRevoked(this.#credentials.revocations, revocable);
     return { identity, revocable, expiresMs: (exp + clockSkewSeconds) * 1_000, keys, keysVersion };
   }

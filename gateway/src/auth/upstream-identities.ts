@@ -1,4 +1,4 @@
-import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
+import type { NamedUpstream } from '@grapevine/shared/config/all-upstreams.ts';
 import { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
 import type { IdentityKeys } from '@grapevine/shared/identity/identity-keys.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
@@ -8,18 +8,22 @@ import { ServiceIdentitySigner } from './service-identity.ts';
 /** Returns the value of the identity header for a request to `upstream`. */
 export type SignIdentity = (caller: Caller, upstream: string) => string;
 
-/**
- * Returns the names of the upstreams that are not BFFs. Configurations of release 0.2.0 may have BFFs under any name, so the upstreams
- * of `routes` count as BFFs unless `bffs` is set.
- */
-export function ownServicesOf({ upstreams, routes, bffs }: GatewayConfig): readonly string[] {
-  const trusted = bffs ?? ['web', 'mobile', 'service', ...routes.map(({ upstream }) => upstream)];
-  return Object.keys(upstreams).filter((name) => !trusted.includes(name));
-}
+/** Returns the edge keys of a cell, or without a name those of the gateway itself. */
+export type EdgeKeysOf = (cell: string | undefined) => IdentityKeys;
 
-/** Every BFF accepts the header for BFFs, so each of `ownServices` gets one that is valid only there. */
-export function identitySigning(edgeKeys: IdentityKeys, ownServices: readonly string[], clock: Clock): SignIdentity {
-  const forBffs = new IdentitySigner(edgeKeys, 'bff', clock);
-  const forServices = new Map(ownServices.map((name) => [name, new ServiceIdentitySigner(edgeKeys, name, clock)]));
-  return (caller, upstream) => (forServices.get(upstream) ?? forBffs).sign(caller);
+/** Every BFF of a cell accepts the header for BFFs, so each other service gets one that is valid only there. */
+export function identitySigning(upstreams: readonly NamedUpstream[], keysOf: EdgeKeysOf, clock: Clock): SignIdentity {
+  const signers = new Map(
+    upstreams.map(({ name, cell, isBff }) => [
+      name,
+      isBff
+        ? new IdentitySigner(keysOf(cell), 'bff', clock)
+        : new ServiceIdentitySigner(keysOf(undefined), name, clock),
+    ]),
+  );
+  return (caller, upstream) => {
+    const signer = signers.get(upstream);
+    if (signer === undefined) throw new Error(`there is no upstream ${upstream}`);
+    return signer.sign(caller);
+  };
 }

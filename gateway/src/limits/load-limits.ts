@@ -1,3 +1,4 @@
+import { type Cell, keyIn } from '../cells/cell.ts';
 import type { RequestContext } from '../request-context.ts';
 import type { Route } from '../routes/route.ts';
 import { LoopDelay } from './loop-delay.ts';
@@ -13,7 +14,7 @@ export interface LoadOptions {
 }
 
 /** Which limit was reached. */
-export type ShedReason = 'in-flight' | 'streams' | 'route' | 'loop-delay';
+export type ShedReason = 'in-flight' | 'streams' | 'cell' | 'route' | 'loop-delay';
 
 /** The load as the admin listener shows it. */
 export interface LoadStatus extends LoadOptions {
@@ -37,7 +38,9 @@ export class LoadLimits {
   readonly #shares = new RouteShares();
   /** By name, because a new configuration creates new routes while requests of the old ones are still open. */
   readonly #byRoute = new Map<string, number>();
-  readonly #shed: Record<ShedReason, number> = { 'in-flight': 0, streams: 0, route: 0, 'loop-delay': 0 };
+  /** Open requests without streams, by the name of their cell. */
+  readonly #byCell = new Map<string, number>();
+  readonly #shed: Record<ShedReason, number> = { 'in-flight': 0, streams: 0, cell: 0, route: 0, 'loop-delay': 0 };
   #inFlight = 0;
   #streams = 0;
 
@@ -50,14 +53,14 @@ export class LoadLimits {
    * called when it has finished.
    */
   enter(context: RequestContext, asksForStream: boolean): ShedReason | undefined {
-    const { route } = context;
+    const { route, cell } = context;
     const reason = this.#reason(context, asksForStream);
     if (reason !== undefined) {
       this.#shed[reason]++;
       return reason;
     }
-    this.#inFlight++;
-    if (route !== undefined) this.#count(route, 1);
+    this.#countInFlight(cell, 1);
+    if (route !== undefined) this.#count(route, cell, 1);
     return undefined;
   }
 
@@ -65,14 +68,14 @@ export class LoadLimits {
   countAsStream(context: RequestContext): void {
     if (context.countsAsStream || this.#streams >= this.#options.maxStreams) return;
     context.countsAsStream = true;
-    this.#inFlight--;
+    this.#countInFlight(context.cell, -1);
     this.#streams++;
   }
 
-  leave({ route, countsAsStream }: RequestContext): void {
+  leave({ route, cell, countsAsStream }: RequestContext): void {
     if (countsAsStream) this.#streams--;
-    else this.#inFlight--;
-    if (route !== undefined) this.#count(route, -1);
+    else this.#countInFlight(cell, -1);
+    if (route !== undefined) this.#count(route, cell, -1);
   }
 
   status(): LoadStatus {
@@ -86,13 +89,14 @@ export class LoadLimits {
 
   #reason(context: RequestContext, asksForStream: boolean): ShedReason | undefined {
     const { maxInFlight, maxStreams } = this.#options;
-    const { route } = context;
+    const { route, cell } = context;
     if (this.#inFlight >= maxInFlight) {
       if (!isPriority(context) || this.#inFlight >= Math.ceil(maxInFlight * priorityShare)) return 'in-flight';
     }
     if (asksForStream && this.#streams >= maxStreams && !isPriority(context)) return 'streams';
+    if (cell !== undefined && (this.#byCell.get(cell.name) ?? 0) >= cell.maxInFlight) return 'cell';
     const mostOnRoute = route?.config.maxInFlight;
-    if (route !== undefined && mostOnRoute !== undefined && this.#openOn(route) >= mostOnRoute) return 'route';
+    if (route !== undefined && mostOnRoute !== undefined && this.#openOn(route, cell) >= mostOnRoute) return 'route';
     return this.#addsToDelay(context) ? 'loop-delay' : undefined;
   }
 
@@ -105,14 +109,19 @@ export class LoadLimits {
     return isLate && this.#shares.isBusy(route);
   }
 
-  #openOn(route: Route): number {
-    return this.#byRoute.get(route.name) ?? 0;
+  #countInFlight(cell: Cell | undefined, change: number): void {
+    this.#inFlight += change;
+    if (cell !== undefined) this.#byCell.set(cell.name, (this.#byCell.get(cell.name) ?? 0) + change);
   }
 
-  #count(route: Route, change: number): void {
+  #openOn(route: Route, cell: Cell | undefined): number {
+    return this.#byRoute.get(keyIn(cell, route.name)) ?? 0;
+  }
+
+  #count(route: Route, cell: Cell | undefined, change: number): void {
     // Entries of 0 stay: there are only as many as route names, and a Map whose only entry comes and goes is rebuilt
     // constantly.
-    this.#byRoute.set(route.name, this.#openOn(route) + change);
+    this.#byRoute.set(keyIn(cell, route.name), this.#openOn(route, cell) + change);
   }
 }
 

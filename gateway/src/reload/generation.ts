@@ -1,4 +1,5 @@
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
+import type { FollowedClusters } from '../auth/cluster-revocations.ts';
 import type { OpenCredentials } from '../auth/open-credentials.ts';
 import type { ResponseCache } from '../cache/response-cache.ts';
 import type { EdgeApp } from '../edge/edge-app.ts';
@@ -12,6 +13,8 @@ export interface GenerationParts {
   readonly config: GatewayConfig;
   readonly routes: RouteTable;
   readonly upstreams: UpstreamPool;
+  /** Where to follow revocations. */
+  readonly clusters: FollowedClusters;
   readonly rates: () => readonly RateStatus[];
   readonly load: LoadLimits;
   readonly cache: ResponseCache;

@@ -14,6 +14,8 @@ const guarded = [
   'gateway.auth.claims',
   'gateway.auth.clockSkewSeconds',
   'gateway.bffs',
+  'gateway.cellClaim',
+  'gateway.cells',
   'gateway.ipAccess',
   'gateway.rateLimit.principal',
   'gateway.rateLimit.address',
@@ -27,6 +29,7 @@ const guarded = [
  */
 const guardedSections = [
   'gateway.auth',
+  'gateway.cells',
   'gateway.ipAccess',
   'gateway.rateLimit',
   'gateway.routes',
@@ -34,7 +37,8 @@ const guardedSections = [
   'gateway.upstreams',
 ];
 
-const routeLists = ['gateway.routes', 'gateway.extraRoutes'];
+/** Entries may be removed from these. */
+const collections = ['gateway.routes', 'gateway.extraRoutes', 'gateway.cells'];
 
 /** A configuration before defaults are added. */
 export interface WrittenConfig {
@@ -78,7 +82,7 @@ function isWithin(path: string, option: string): boolean {
 
 /** Whether `options` has a value for `path`. For anything inside a list, it is enough that the list exists. */
 function isSet(options: unknown, path: string, option: string): boolean {
-  const steps = routeLists.includes(option) ? option.split('.') : path.split('.');
+  const steps = collections.includes(option) ? option.split('.') : path.split('.');
   let at = options;
   for (const step of steps) {
     if (Array.isArray(at)) return true;

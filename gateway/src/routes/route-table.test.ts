@@ -15,7 +15,7 @@ const { upstreams } = loadConfig({ environment: {} }).gateway;
 function finder(...settings: object[]): (url: string, method?: string, headers?: object) => string {
   const input = settings.map((one) => ({ upstream: 'web', scopes: 'public', ...one }));
   const table = new RouteTable(
-    { routes: routeList.parse(input) as GatewayRouteConfig[], extraRoutes: [], upstreams },
+    { routes: routeList.parse(input) as GatewayRouteConfig[], extraRoutes: [], upstreams, cells: {} },
     { development: false },
   );
   const find = (url: string, method: string, headers: object): string => {

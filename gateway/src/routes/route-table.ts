@@ -1,4 +1,5 @@
 import { allRoutes } from '@grapevine/shared/config/all-routes.ts';
+import { upstreamNames } from '@grapevine/shared/config/all-upstreams.ts';
 import type { GatewayConfig } from '@grapevine/shared/config/schema.ts';
 import { LRUCache } from 'lru-cache';
 import type { EdgeRequest } from '../request-context.ts';
@@ -22,7 +23,7 @@ const maxKnownPaths = 1_000;
 const knownTargetLength = 512;
 
 /** The parts of the gateway's configuration on which its routes depend. */
-export type RouteTableConfig = Pick<GatewayConfig, 'routes' | 'extraRoutes' | 'upstreams'>;
+export type RouteTableConfig = Pick<GatewayConfig, 'routes' | 'extraRoutes' | 'upstreams' | 'cells' | 'bffs'>;
 
 /** The routes, in the order in which they are matched. */
 export class RouteTable {
@@ -32,9 +33,10 @@ export class RouteTable {
   constructor(config: RouteTableConfig, options: { readonly development: boolean }) {
     const routes = allRoutes(config);
     const claimHeaderNames = routes.flatMap(({ claimHeaders }) => Object.keys(claimHeaders));
+    const upstreams = upstreamNames(config);
     this.routes = routes
       .filter(({ developmentOnly }) => options.development || !developmentOnly)
-      .filter(({ optional, upstream = '' }) => !optional || Object.hasOwn(config.upstreams, upstream))
+      .filter(({ optional, upstream = '' }) => !optional || upstreams.includes(upstream))
       .map((route) => new Route(route, { isExtra: config.extraRoutes.includes(route), claimHeaderNames }));
   }
 

@@ -1,9 +1,8 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import type { GatewayRouteConfig } from '@grapevine/shared/config/route-schema.ts';
 import type { Engine } from '../upstreams/upstream.ts';
+import { hostNameOf, isSameHost } from './host-name.ts';
 
-/** Insignificant end of a host name: a port, and before it the dot of the DNS root (RFC 3986 section 3.2.2). */
-const portOrRoot = /\.?(:\d*)?$/;
 const safeMethods = ['GET', 'HEAD', 'OPTIONS'];
 
 /** Headers to replace or remove. */
@@ -114,7 +113,7 @@ export class Route {
   #matchesHost(host: string | undefined): boolean {
     const { hosts } = this.config;
     if (hosts === undefined) return true;
-    const name = host?.replace(portOrRoot, '').toLowerCase();
+    const name = hostNameOf(host);
     return name !== undefined && hosts.some((pattern) => isSameHost(pattern, name));
   }
 }
@@ -127,12 +126,6 @@ function scopesOf({ scopes }: GatewayRouteConfig, method: string): readonly stri
 
 function isParameter(segment: string | undefined): boolean {
   return segment?.startsWith('{') === true;
-}
-
-function isSameHost(pattern: string, name: string): boolean {
-  return pattern.startsWith('*.')
-    ? name.endsWith(pattern.slice(1)) && name.length > pattern.length - 1
-    : pattern === name;
 }
 
 function nextSlash(target: string, from: number): number {

@@ -1,7 +1,8 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { callerOf } from '../auth/claims.ts';
-import type { FollowedRevocations } from '../auth/followed-revocations.ts';
+import type { ClusterRevocations } from '../auth/cluster-revocations.ts';
+import type { CellAssignment } from '../cells/cell-assignment.ts';
 import type { EdgeRequest } from '../request-context.ts';
 import type { SignIn } from './open-sign-in.ts';
 import type { SessionGate } from './session-gate.ts';
@@ -12,7 +13,8 @@ export type Reply = URL | object | undefined;
 
 export interface EndpointParts extends SignIn {
   readonly gate: SessionGate;
-  readonly revocations: FollowedRevocations;
+  readonly revocations: ClusterRevocations;
+  readonly cells: CellAssignment | undefined;
   readonly clock: Clock;
 }
 
@@ -61,10 +63,11 @@ function returnAddress({ config, gate }: EndpointParts, text: string): string {
 
 async function callback(parts: EndpointParts, request: EdgeRequest, query: URLSearchParams): Promise<Reply> {
   const pending = await parts.logins.take(request, query.get('state') ?? '');
-  const caller = callerOf(await parts.provider.complete(query, pending), parts.issuer);
+  const claims = await parts.provider.complete(query, pending);
+  const caller = callerOf(claims, parts.issuer, parts.cells?.ofClaims(claims, parts.issuer.name));
   // Other tabs may have streams of the browser's previous session, and signing out must end these too.
   const previous = await sessionOf(parts, request);
-  const isSameUser = previous?.identity.subject === caller.subject;
+  const isSameUser = previous?.identity.subject === caller.subject && previous.identity.cell === caller.cell;
   const cookie = await parts.sessions.begin(caller, isSameUser ? previous.tokenId : undefined);
   if (previous !== undefined && !isSameUser) await revoke(parts, previous);
   request.context.responseHeaders.push(...cookie);
@@ -107,11 +110,13 @@ async function sessionOf({ sessions }: EndpointParts, { headers }: EdgeRequest):
   }
 }
 
-function revoke(
+async function revoke(
   { revocations, config, clock }: EndpointParts,
   { tokenId, identity, expiresMs }: Session,
 ): Promise<void> {
   // A later sign-in may have made a cookie with the same id.
   const lastExpiryMs = Math.max(expiresMs, clock.wallMs() + config.sessionSeconds * 1_000);
-  return revocations.revokeToken({ tokenId, subject: identity.subject, expiresMs: lastExpiryMs });
+  await revocations.byCell
+    .get(identity.cell)
+    ?.revokeToken({ tokenId, subject: identity.subject, expiresMs: lastExpiryMs });
 }

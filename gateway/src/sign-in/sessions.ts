@@ -26,6 +26,7 @@ const contentSchema = z.object({
     scopes: z.array(grantedScopeSchema).readonly(),
     ownScopes: z.array(z.string()).readonly(),
     claims: z.record(z.string(), z.unknown()),
+    cell: z.string().optional(),
   }),
 });
 type Content = z.output<typeof contentSchema>;
@@ -41,7 +42,7 @@ export interface SessionsOptions {
   readonly config: SignInConfig;
   readonly cookies: Cookies;
   readonly keys: IdentityKeys;
-  readonly credentials: Pick<Credentials, 'revocations'>;
+  readonly credentials: Pick<Credentials, 'revocations' | 'cells'>;
   /** Size of the cache of opened cookies; 0 turns it off. */
   readonly cacheEntries: number;
   readonly clock: Clock;
@@ -64,16 +65,16 @@ export class Sessions {
    */
   async begin(caller: Caller, tokenId = `session:${randomUUID()}`): Promise<readonly [string, string]> {
     const { config, cookies, keys, credentials, clock } = this.#options;
-    const { subject, scopes, ownScopes = [] } = caller;
+    const { subject, scopes, ownScopes = [], cell } = caller;
     const issuedAtMs = clock.wallMs();
-    rejectRevoked(credentials.revocations, { subject, issuedAtMs });
+    rejectRevoked(credentials.revocations, { subject, issuedAtMs, cell });
     const claims = Object.fromEntries(config.keepClaims.map((name) => [name, claimAt(caller.claims, name)]));
     const content: Content = {
       tokenId,
       issuer: config.issuer,
       issuedAtMs,
       expiresMs: issuedAtMs + config.sessionSeconds * 1_000,
-      identity: { subject, scopes, ownScopes, claims },
+      identity: { subject, scopes, ownScopes, claims, cell },
     };
     const sealed = await seal(content, keys);
     const length = cookies.lengthOf(cookieName, sealed);
@@ -103,7 +104,13 @@ export class Sessions {
     const unsealed = await unseal(cookie, contentSchema, this.#options.keys);
     if (unsealed?.content.issuer !== this.#options.config.issuer) throw unreadable();
     const { content, key } = unsealed;
-    const session = { ...content, key, tag: hash('sha256', content.identity.subject, 'base64url').slice(0, 22) };
+    const { subject, cell } = content.identity;
+    const { cells } = this.#options.credentials;
+    if (cell === undefined ? cells !== undefined : cells?.has(cell) !== true) {
+      throw signedOut('The cells of the gateway have changed.');
+    }
+    const tag = hash('sha256', cell === undefined ? subject : `${cell}/${subject}`, 'base64url').slice(0, 22);
+    const session = { ...content, key, tag };
     this.#opened?.set(cacheKey, session);
     return session;
   }
@@ -115,7 +122,7 @@ export class Sessions {
     if (clock.wallMs() >= session.expiresMs) throw signedOut('The session has expired.');
     if (!keys.verifying.some((key) => Buffer.compare(key, session.key) === 0)) throw unreadable();
     try {
-      rejectRevoked(credentials.revocations, { subject: identity.subject, tokenId, issuedAtMs });
+      rejectRevoked(credentials.revocations, { subject: identity.subject, tokenId, issuedAtMs, cell: identity.cell });
     } catch (error) {
       const isRevoked = error instanceof GrapevineError && error.code === 'REVOKED';
       throw isRevoked ? signedOut('The user has signed out, or the session was revoked.') : error;

@@ -38,6 +38,7 @@ export function accessLog(logger: Logger, metrics: GatewayMetrics, clock: Clock)
           grpcStatus,
           code: errorCode,
           ms: loggedMs(ms),
+          cell: context.cell?.name,
           principal: context.identity?.subject,
           route: route?.name,
           upstream: context.tried.at(-1)?.url,

@@ -1,6 +1,5 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import type { Identity } from '@grapevine/shared/identity/identity.ts';
 import { everyTopic, topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { type CacheDirectives, requestDirectives } from '../cache/cache-control.ts';
@@ -11,6 +10,7 @@ import type { ResponseCache } from '../cache/response-cache.ts';
 import type { CacheQuery } from '../cache/response-store.ts';
 import { StoredResponse } from '../cache/stored-response.ts';
 import { forwardedHeaderReader, principalOf } from '../cache/vary.ts';
+import { keyIn } from '../cells/cell.ts';
 import { announcedBytes } from '../limits/body-size.ts';
 import type { EdgeRequest, EdgeResponse, RequestContext, Step } from '../request-context.ts';
 import type { Route } from '../routes/route.ts';
@@ -48,7 +48,7 @@ export function cacheResponses(cache: ResponseCache, forwarder: Forwarder, clock
     if (method === 'OPTIONS' || announcedBytes(request) > 0 || request.hasOpenBody) return bypass('method');
     if (isForOrigin(headers)) return bypass('bypass');
     const principal = principalOf(context.identity);
-    const query = { uri, route: cacheGroup(route, context.identity), principal, read: forwardedHeaderReader(request) };
+    const query = { uri, route: cacheGroup(route, context), principal, read: forwardedHeaderReader(request) };
     const directives = requestDirectives(headers);
     const read = (): CacheableRead => cacheableRead(query, directives, request, response, { forwarder, clock });
     const cached = cache.lookUp(query, directives, read);
@@ -67,11 +67,11 @@ export function cacheResponses(cache: ResponseCache, forwarder: Forwarder, clock
 }
 
 /**
- * Callers share cached responses of a route only if they may read the same topics. Without limits to topics, this is the name of the route.
+ * Callers share cached responses of a route only if they may read the same topics of the same cell. Without limits to topics, this is the name of the route.
  */
-function cacheGroup({ name }: Route, identity: Identity | undefined): string {
+function cacheGroup({ name }: Route, { identity, cell }: RequestContext): string {
   const access = identity === undefined ? everyTopic : topicAccess(identity, 'messages:read');
-  return `${name}${access.key}`;
+  return keyIn(cell, `${name}${access.key}`);
 }
 
 async function readShared(

@@ -1,3 +1,4 @@
+import { keyIn } from '../cells/cell.ts';
 import { rateKeyOf } from '../limits/address-key.ts';
 import type { ApiKeyRates } from '../limits/api-key-rates.ts';
 import type { KeyedRateLimiter, RateVerdict } from '../limits/rate-limiter.ts';
@@ -24,8 +25,8 @@ export interface PrincipalRates {
 export function limitPrincipal({ principal, apiKeys, costPerRequest }: PrincipalRates): Step {
   const limiterOf = ({ apiKey }: RequestContext): KeyedRateLimiter =>
     apiKey?.rate === undefined ? principal : apiKeys.limiterOf(apiKey.rate);
-  const keyOf = ({ identity, apiKey }: RequestContext): string =>
-    (apiKey?.rate === undefined ? identity?.subject : apiKey.id) ?? '';
+  const keyOf = ({ identity, apiKey, cell }: RequestContext): string =>
+    keyIn(cell, (apiKey?.rate === undefined ? identity?.subject : apiKey.id) ?? '');
   // One function for all requests: with one for each, garbage collection took a third of the time of a cache hit.
   const chargeCost = async (context: RequestContext, cost: number): Promise<void> => {
     const more = Math.ceil(cost / costPerRequest) - 1;
@@ -48,10 +49,11 @@ export function limitPrincipal({ principal, apiKeys, costPerRequest }: Principal
 export function limitRoute(limiters: ReadonlyMap<Route, KeyedRateLimiter>): Step | undefined {
   if (limiters.size === 0) return undefined;
   return ({ context }, _response, next) => {
-    const { route, identity, address } = context;
+    const { route, identity, address, cell } = context;
     const limiter = route === undefined ? undefined : limiters.get(route);
     if (limiter === undefined) return next();
-    return chargeThen(limiter, identity?.subject ?? rateKeyOf(address), 'this caller on this route', context, next);
+    const key = identity === undefined ? rateKeyOf(address) : keyIn(cell, identity.subject);
+    return chargeThen(limiter, key, 'this caller on this route', context, next);
   };
 }
 

@@ -21,7 +21,13 @@ export function problemSender(logger: Logger): (thrown: unknown, request: EdgeRe
     if (error.status >= 500 && !isExpected) {
       const level = error.code === 'INTERNAL' ? 'error' : 'warn';
       logger[level](
-        { requestId: context.requestId, upstream: context.tried.at(-1)?.url, code: error.code, err: error.cause },
+        {
+          requestId: context.requestId,
+          cell: context.cell?.name,
+          upstream: context.tried.at(-1)?.url,
+          code: error.code,
+          err: error.cause,
+        },
         error.message,
       );
     }

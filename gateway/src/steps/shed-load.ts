@@ -9,6 +9,7 @@ const longestRetryAfterSeconds = 3;
 const explanations: Readonly<Record<ShedReason, string>> = {
   'in-flight': 'The gateway has too many open requests.',
   streams: 'The gateway has too many open streams and WebSockets (gateway.load.maxStreams).',
+  cell: 'This cell has too many open requests.',
   route: 'This route has too many open requests.',
   'loop-delay': 'The gateway is overloaded.',
 };

@@ -107,6 +107,7 @@ export async function startRunningGateway(
     config,
     openCredentials: async () => credentials ?? credentialsOf(publicKey),
     edgeKeys,
+    rotateAfterMs: whole.secrets.rotateAfterMs,
     development: true,
     clock,
     random: systemRandom,

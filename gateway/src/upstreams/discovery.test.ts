@@ -16,6 +16,8 @@ function byDns(name: string, server: DnsServer): ReturnType<typeof upstream.pars
   return upstream.parse({ kind: 'dns', name, port: 8080, servers: [server.address] });
 }
 
+const named = (upstreams) => Object.entries(upstreams).map(([name, config]) => ({ name, config }));
+
 test('several names are resolved in parallel', async () => {
   await using dns = await DnsServer.open();
   dns.zone = new Map([
@@ -25,9 +27,9 @@ test('several names are resolved in parallel', async () => {
   dns.namesTogether = 2;
   using leases = new DisposableStack();
   const upstreams = { web: byDns('web.test', dns), mobile: byDns('mobile.test', dns) };
-  const sources = await new Discovery(log).acquireAll(upstreams, leases);
-  assert.deepEqual(sources.get('web')?.instances.urls(), ['http://127.0.0.1:8080']);
-  assert.deepEqual(sources.get('mobile')?.instances.urls(), ['http://127.0.0.2:8080']);
+  const sources = await new Discovery(log).acquireAll(named(upstreams), leases);
+  assert.deepEqual(sources[0]?.instances.urls(), ['http://127.0.0.1:8080']);
+  assert.deepEqual(sources[1]?.instances.urls(), ['http://127.0.0.2:8080']);
 });
 
 test('an invalid file is rejected, whatever the others contain', async () => {
@@ -39,7 +41,7 @@ test('an invalid file is rejected, whatever the others contain', async () => {
     mobile: upstream.parse({ kind: 'file', path: '/absent/instances' }),
   };
   const refused = (error: unknown): boolean => error instanceof GrapevineError && error.code === 'CONFIG_INVALID';
-  await assert.rejects(new Discovery(log).acquireAll(upstreams, leases), refused);
+  await assert.rejects(new Discovery(log).acquireAll(named(upstreams), leases), refused);
 });
 
 // Only the lists are tested: nothing here could send anything to the addresses in them.
@@ -54,11 +56,11 @@ describe('a list with a link-local address changes nothing', () => {
     await writeFile(path, '127.0.0.1:8080\n');
     const { log, lines } = recordingLog();
     using leases = new DisposableStack();
-    const sources = await new Discovery(log).acquireAll({ web: upstream.parse({ kind: 'file', path }) }, leases);
+    const sources = await new Discovery(log).acquireAll(named({ web: upstream.parse({ kind: 'file', path }) }), leases);
     await writeFile(`${path}.new`, `127.0.0.2:8080\n${linkLocal}\n`);
     await rename(`${path}.new`, path);
     await until('the list is refused', () => isRefused(lines), 60_000);
-    assert.deepEqual(sources.get('web')?.instances.urls(), ['http://127.0.0.1:8080']);
+    assert.deepEqual(sources[0]?.instances.urls(), ['http://127.0.0.1:8080']);
   });
 
   test('in SRV records', async () => {
@@ -68,9 +70,9 @@ describe('a list with a link-local address changes nothing', () => {
     const { log, lines } = recordingLog();
     using leases = new DisposableStack();
     const web = upstream.parse({ kind: 'dns', name, servers: [dns.address], intervalMs: 100 });
-    const sources = await new Discovery(log).acquireAll({ web }, leases);
+    const sources = await new Discovery(log).acquireAll(named({ web }), leases);
     dns.zone = new Map([[name, ['127.0.0.2:8080', linkLocal]]]);
     await until('the list is refused', () => isRefused(lines), 60_000);
-    assert.deepEqual(sources.get('web')?.instances.urls(), ['http://127.0.0.1:8080']);
+    assert.deepEqual(sources[0]?.instances.urls(), ['http://127.0.0.1:8080']);
   });
 });

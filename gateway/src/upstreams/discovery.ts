@@ -1,6 +1,6 @@
+import type { NamedUpstream } from '@grapevine/shared/config/all-upstreams.ts';
 import {
   type InstancesConfig,
-  type UpstreamConfig,
   type UpstreamOptions,
   upstreamOptions,
 } from '@grapevine/shared/config/upstream-schema.ts';
@@ -24,7 +24,7 @@ export interface InstanceSource {
 }
 
 /** An upstream's options, with the source of its instances opened. */
-export type OpenUpstream = Omit<UpstreamOptions, 'instances'> & { readonly instances: InstanceSource };
+export type OpenUpstream = NamedUpstream & Omit<UpstreamOptions, 'instances'> & { readonly instances: InstanceSource };
 
 type Discovered = Exclude<InstancesConfig, readonly string[]>;
 
@@ -41,22 +41,19 @@ export class Discovery {
   }
 
   /**
-   * Returns the upstreams by name, and adds the references to `resources`. All registries are opened
+   * Returns the upstreams with their sources, and adds the references to `resources`. All registries are opened
    * in parallel, so that slow DNS names do not exceed the time for a reload together. Throws `CONFIG_INVALID` for a
    * file that cannot be used.
    */
-  async acquireAll(
-    upstreams: Readonly<Record<string, UpstreamConfig>>,
-    resources: DisposableStack,
-  ): Promise<ReadonlyMap<string, OpenUpstream>> {
-    const pending = Object.entries(upstreams).map(async ([name, upstream]) => {
-      const options = upstreamOptions(upstream);
+  async acquireAll(upstreams: readonly NamedUpstream[], resources: DisposableStack): Promise<readonly OpenUpstream[]> {
+    const pending = upstreams.map(async (upstream) => {
+      const options = upstreamOptions(upstream.config);
       const { value: instances } = resources.use(await this.#acquire(options.instances));
-      return [name, { ...options, instances }] as const;
+      return { ...upstream, ...options, instances };
     });
     // Waits for all of them, even if one fails: otherwise, later references would never be released.
     await Promise.allSettled(pending);
-    return new Map(await Promise.all(pending));
+    return await Promise.all(pending);
   }
 
   async #acquire(config: InstancesConfig): Promise<Reference<InstanceSource>> {

@@ -56,9 +56,10 @@ export class Forwarder {
     { conditions }: ForwardOptions = {},
   ): Forwarding {
     const { context, method, url } = request;
-    const { route, identity } = context;
+    const { route, identity, cell } = context;
     if (route?.upstream === undefined) throw new Error('the request has no route with an upstream');
-    const signedIdentity = identity === undefined ? undefined : this.#signIdentity(identity, route.upstream);
+    const upstream = cell?.upstreams.get(route.upstream) ?? route.upstream;
+    const signedIdentity = identity === undefined ? undefined : this.#signIdentity(identity, upstream);
     const isRpc = hasRpcMessages(request.headers);
     const isCall = isRpc && method === 'POST';
     const headers = isCall ? withSeparateLines(request) : request.headers;
@@ -66,7 +67,7 @@ export class Forwarder {
     const callMs = isRpc ? (clientMs ?? longestCallMs) : undefined;
     const { timeoutMs, deadlineMs } = route.config;
     const ownMs = Math.min(timeoutMs ?? Infinity, deadlineMs ?? Infinity);
-    const group = this.#upstreams.group(route.upstream);
+    const group = this.#upstreams.group(upstream);
     const exchange = new Exchange({
       engine: route.engine,
       method,

@@ -1,25 +1,31 @@
 import type { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Random } from '@grapevine/shared/ports/random.ts';
 import { RefCountedMap, type Reference } from '../reload/ref-counted.ts';
-import { HealthCheck, type HealthCheckOptions, type HealthCheckPorts, type Probe } from './health-check.ts';
+import { HealthCheck, type HealthCheckOptions, type Probe } from './health-check.ts';
 import { IdleTimeouts } from './idle-timeouts.ts';
 import { type InstanceOptions, UpstreamInstance } from './upstream-instance.ts';
 
 export interface FleetOptions extends InstanceOptions {
   readonly healthCheck: HealthCheckOptions;
   readonly probe: Probe | 'none';
-  readonly isBff: boolean;
+  /** Whether it gets the certificates for upstreams. */
+  readonly hasMutualTls: boolean;
+  /** Undefined for services that are not BFFs. */
+  readonly identity: GatewayIdentity | undefined;
 }
 
-/** Certificates for connections to some upstreams, by their names. */
-export interface UpstreamCertificates {
-  readonly certificates: MutualTls;
-  readonly upstreams: readonly string[];
+/** The gateway's own identity for the BFFs of one cluster. */
+export interface GatewayIdentity {
+  /** Differs between the files of keys, so that an instance is not checked with those of an earlier configuration. */
+  readonly id: string;
+  readonly sign: () => string;
 }
 
-export interface FleetPorts extends HealthCheckPorts {
+export interface FleetPorts {
+  readonly random: Random;
   readonly clock: Clock;
-  readonly tls: UpstreamCertificates | undefined;
+  readonly tls: MutualTls | undefined;
 }
 
 interface Member {
@@ -33,16 +39,16 @@ interface Member {
  */
 export class UpstreamFleet {
   readonly #clock: Clock;
-  readonly #tls: UpstreamCertificates | undefined;
-  readonly #checkPorts: HealthCheckPorts;
+  readonly #tls: MutualTls | undefined;
+  readonly #random: Random;
   readonly #idleTimeouts = new IdleTimeouts();
   /** The checks of a retired instance continue, because it may hang with open calls. */
   readonly #members = new RefCountedMap<Member>(({ instance, check }) => instance.retire(() => check?.stop()));
 
-  constructor({ clock, tls, ...checkPorts }: FleetPorts) {
+  constructor({ clock, tls, random }: FleetPorts) {
     this.#clock = clock;
     this.#tls = tls;
-    this.#checkPorts = checkPorts;
+    this.#random = random;
   }
 
   /**
@@ -50,9 +56,7 @@ export class UpstreamFleet {
    * requests and closes when the open ones have finished.
    */
   acquire(upstream: string, url: string, options: FleetOptions): Reference<UpstreamInstance> {
-    const reference = this.#members.acquire(JSON.stringify([upstream, url, options]), () =>
-      this.#open(upstream, url, options),
-    );
+    const reference = this.#members.acquire(JSON.stringify([upstream, url, options]), () => this.#open(url, options));
     return { value: reference.value.instance, [Symbol.dispose]: () => reference[Symbol.dispose]() };
   }
 
@@ -64,11 +68,11 @@ export class UpstreamFleet {
     }
   }
 
-  #open(upstream: string, url: string, options: FleetOptions): Member {
-    const tls = this.#tls?.upstreams.includes(upstream) === true ? this.#tls.certificates : undefined;
+  #open(url: string, options: FleetOptions): Member {
+    const tls = options.hasMutualTls ? this.#tls : undefined;
     const instance = new UpstreamInstance(url, options, { clock: this.#clock, idleTimeouts: this.#idleTimeouts, tls });
-    const { probe, healthCheck, isBff } = options;
-    const ports = isBff ? this.#checkPorts : { random: this.#checkPorts.random };
+    const { probe, healthCheck, identity } = options;
+    const ports = { random: this.#random, ...(identity && { signIdentity: identity.sign }) };
     const check = probe === 'none' ? undefined : new HealthCheck(instance, probe, healthCheck, ports);
     return { instance, check };
   }

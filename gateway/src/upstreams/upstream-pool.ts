@@ -1,49 +1,56 @@
+import type { NamedUpstream } from '@grapevine/shared/config/all-upstreams.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { InstanceSource, OpenUpstream } from './discovery.ts';
 import type { HealthCheckOptions } from './health-check.ts';
-import type { FleetOptions, UpstreamFleet } from './upstream-fleet.ts';
+import type { FleetOptions, GatewayIdentity, UpstreamFleet } from './upstream-fleet.ts';
 import { type RetryCounts, type RetryOptions, UpstreamGroup } from './upstream-group.ts';
 import type { InstanceStatus } from './upstream-instance.ts';
 
-export interface PoolOptions extends Omit<FleetOptions, 'speaksHttp2' | 'probe' | 'isBff'> {
+export interface PoolOptions extends Omit<FleetOptions, 'speaksHttp2' | 'probe' | 'hasMutualTls' | 'identity'> {
   /** `path` is for upstreams without a health check of their own. */
   readonly healthCheck: HealthCheckOptions & { readonly path: string };
   readonly retry: RetryOptions;
-  /** Names of the upstreams that get requests by HTTP/2. */
+  /** The upstreams that get requests by HTTP/2, and those that use mutual TLS, by their names in routes. */
   readonly http2Upstreams: readonly string[];
-  /** Names of the upstreams that are not BFFs. */
-  readonly ownServices: readonly string[];
+  readonly tlsUpstreams: readonly string[];
+}
+
+export interface PoolPorts {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly identityFor: (cell: string | undefined) => GatewayIdentity;
 }
 
 export interface UpstreamStatus {
   readonly name: string;
+  readonly cell: string | undefined;
+  readonly isBff: boolean;
   readonly attempts: RetryCounts;
   readonly instances: readonly InstanceStatus[];
 }
 
 /** The upstreams of one configuration, by name. Disposing it releases their instances. */
 export class UpstreamPool implements Disposable {
+  readonly #upstreams: readonly NamedUpstream[];
   readonly #groups: ReadonlyMap<string, UpstreamGroup>;
   readonly #resources = new DisposableStack();
 
   constructor(
-    upstreams: ReadonlyMap<string, OpenUpstream>,
-    { retry, http2Upstreams, ownServices, ...common }: PoolOptions,
+    upstreams: readonly OpenUpstream[],
+    { retry, http2Upstreams, tlsUpstreams, ...common }: PoolOptions,
     fleet: UpstreamFleet,
-    ports: { readonly clock: Clock; readonly random: Random },
+    ports: PoolPorts,
   ) {
+    this.#upstreams = upstreams;
     this.#groups = new Map(
-      [...upstreams].map(([name, { instances, healthCheck, sticky }]) => {
+      upstreams.map(({ name, nameInRoutes, cell, isBff, instances, healthCheck, sticky }) => {
         const probe = healthCheck ?? { path: common.healthCheck.path };
         const group = new UpstreamGroup(name, retry, common.breaker.resetMs, ports, sticky);
-        const speaksHttp2 = http2Upstreams.includes(name) || (probe !== 'none' && 'grpc' in probe);
-        this.#trackSource(
-          instances,
-          group,
-          { ...common, probe, speaksHttp2, isBff: !ownServices.includes(name) },
-          fleet,
-        );
+        const speaksHttp2 = http2Upstreams.includes(nameInRoutes) || (probe !== 'none' && 'grpc' in probe);
+        const hasMutualTls = tlsUpstreams.includes(nameInRoutes);
+        const identity = isBff ? ports.identityFor(cell) : undefined;
+        this.#trackSource(instances, group, { ...common, probe, speaksHttp2, hasMutualTls, identity }, fleet);
         return [name, group];
       }),
     );
@@ -74,11 +81,10 @@ export class UpstreamPool implements Disposable {
   }
 
   status(): readonly UpstreamStatus[] {
-    return [...this.#groups.values()].map(({ name, counts, instances }) => ({
-      name,
-      attempts: counts,
-      instances: instances.map((instance) => instance.status()),
-    }));
+    return this.#upstreams.map(({ name, cell, isBff }) => {
+      const { counts, instances } = this.group(name);
+      return { name, cell, isBff, attempts: counts, instances: instances.map((instance) => instance.status()) };
+    });
   }
 
   [Symbol.dispose](): void {

@@ -124,8 +124,8 @@ export class Workers implements Stoppable {
 
   async readiness(): Promise<Readiness> {
     const reports = await this.#reports();
-    const lacksRevocations = reports.some((report) => report.lacksRevocations);
-    return readinessOf(mergeUpstreams(reports.map((report) => report.upstreams)), lacksRevocations);
+    const loading = reports.flatMap((report) => report.loadingRevocations);
+    return readinessOf(mergeUpstreams(reports.map((report) => report.upstreams)), loading);
   }
 
   async load(): Promise<LoadStatus> {

@@ -1,4 +1,5 @@
 import type { MetricObjectWithValues, MetricValue } from 'prom-client';
+import type { ClusterName } from '../admin/readiness.ts';
 import type { CacheStatus } from '../cache/response-cache.ts';
 import type { LoadStatus } from '../limits/load-limits.ts';
 import type { RateStatus } from '../limits/rate-limiter.ts';
@@ -13,7 +14,7 @@ export interface WorkerReport {
   readonly rates: readonly RateStatus[];
   readonly load: LoadStatus;
   readonly cache: CacheStatus;
-  readonly lacksRevocations: boolean;
+  readonly loadingRevocations: readonly ClusterName[];
 }
 
 const breakerOrder = ['closed', 'half-open', 'open'] as const;
@@ -26,7 +27,7 @@ export function mergeUpstreams(reports: readonly (readonly UpstreamStatus[])[]):
 function mergeUpstream(a: UpstreamStatus, b: UpstreamStatus | undefined): UpstreamStatus {
   if (b === undefined) return a;
   return {
-    name: a.name,
+    ...a,
     attempts: {
       retries: a.attempts.retries + b.attempts.retries,
       hedges: a.attempts.hedges + b.attempts.hedges,
@@ -99,6 +100,7 @@ export function mergeLoad(reports: readonly LoadStatus[]): LoadStatus {
     shed: {
       'in-flight': a.shed['in-flight'] + b.shed['in-flight'],
       streams: a.shed.streams + b.shed.streams,
+      cell: a.shed.cell + b.shed.cell,
       route: a.shed.route + b.shed.route,
       'loop-delay': a.shed['loop-delay'] + b.shed['loop-delay'],
     },

@@ -45,7 +45,7 @@ export async function startSingleProcess(
     readiness: async () =>
       gateway.draining
         ? { status: 'draining' }
-        : readinessOf(gateway.current.upstreams.status(), gateway.lacksRevocations),
+        : readinessOf(gateway.current.upstreams.status(), gateway.loadingRevocations),
   }).catch(async (error: unknown) => {
     await gateway.stop();
     throw error;

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { cellHeader } from '../contracts/cells.ts';
 import { consistencyHeader, sessionHeader } from '../contracts/headers.ts';
 
 /**
@@ -48,6 +49,7 @@ export const cors = z
         'if-none-match',
         consistencyHeader,
         sessionHeader,
+        cellHeader,
         'traceparent',
         'tracestate',
         'x-api-key',

@@ -25,9 +25,16 @@ export const nodeHost = z.preprocess(
     .regex(/^[A-Za-z0-9._:-]{1,120}$/, 'expected a host name or IP address of at most 120 characters')
     .refine(isListenable, notListenable),
 );
+export const hostPattern = z
+  .string()
+  .regex(
+    /^(\*\.)?[a-z0-9-]+(\.[a-z0-9-]+)*$/,
+    'expected a host name in lower case without a port, optionally after *.',
+  );
 export const hostPort = z.string().regex(/^(\[[0-9a-fA-F:]+\]|[^:\s]+):\d{1,5}$/, 'expected host:port');
 export const baseUrl = z.url({ protocol: /^https?$/, error: 'expected a URL that begins with http:// or https://' });
 export const file = z.string().min(1);
+export const cellName = z.string().regex(/^[a-z][a-z0-9-]{0,31}$/, 'expected a letter and up to 31 of a-z 0-9 -');
 
 /**
  * Fits a message with the largest body and all its headers, even if JSON escapes every byte of it (6 bytes each). Every hop

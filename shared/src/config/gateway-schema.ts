@@ -1,5 +1,8 @@
 import { z } from 'zod';
+import { upstreamNames } from './all-upstreams.ts';
 import { builtInRoutes } from './built-in-routes.ts';
+import { cellProblems } from './cell-problems.ts';
+import { cellOptions } from './cells-schema.ts';
 import { claims } from './claims-schema.ts';
 import { cors } from './cors-schema.ts';
 import { edgeTls } from './edge-tls-schema.ts';
@@ -161,6 +164,7 @@ export const gateway = z
       .catchall(upstream)
       .prefault({ service: ['http://127.0.0.1:8083'] })
       .describe('Services behind the gateway, by name: a list of URLs, or a source for service discovery.'),
+    ...cellOptions,
     routes: routeList
       .prefault(builtInRoutes)
       .describe(
@@ -415,7 +419,9 @@ export const gateway = z
     drainMs: z.int().min(0).max(60_000).default(5_000).describe('Time for open requests to finish after SIGTERM.'),
   })
   .superRefine((section, context) => {
-    for (const problem of routeProblems(section)) context.addIssue({ code: 'custom', ...problem });
+    const known = upstreamNames(section);
+    for (const problem of [...routeProblems(section, known), ...cellProblems(section)])
+      context.addIssue({ code: 'custom', ...problem });
     const lists = {
       bffs: section.bffs,
       'revocations.upstreams': section.revocations.upstreams,
@@ -424,10 +430,8 @@ export const gateway = z
     for (const [option, names = []] of Object.entries(lists)) {
       for (const [index, name] of names.entries()) {
         // In the default lists, although configurations of earlier releases do not have it.
-        if (Object.hasOwn(section.upstreams, name) || (option !== 'revocations.upstreams' && name === 'service'))
-          continue;
-        const known = Object.keys(section.upstreams).join(', ');
-        const message = `there is no upstream ${name}; expected one of ${known}`;
+        if (known.includes(name) || (option !== 'revocations.upstreams' && name === 'service')) continue;
+        const message = `there is no upstream ${name}; expected one of ${known.join(', ')}`;
         context.addIssue({ code: 'custom', path: [...option.split('.'), index], message });
       }
     }

@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { allRoutes, type RouteLists } from './all-routes.ts';
+import { type UpstreamLists, upstreamsOf } from './all-upstreams.ts';
 
 export const revocations = z
   .strictObject({
@@ -22,23 +23,21 @@ export const revocations = z
 /** How the paths of each BFF's API begin. An upstream with such a name but other routes is somebody's own service. */
 const apiPaths = { mobile: '/mobile/', web: '/web/', service: '/grapevine.v1.' };
 
-interface GatewayOptions extends RouteLists {
+interface GatewayOptions extends RouteLists, UpstreamLists {
   readonly revocations: z.output<typeof revocations>;
-  readonly upstreams: Readonly<Record<string, unknown>>;
-  readonly bffs?: readonly string[] | undefined;
 }
 
-/** Returns the names of the upstreams through which a gateway follows revocations. */
-export function revocationUpstreams(gateway: GatewayOptions): readonly string[] {
+/** Returns the names of the upstreams through which a gateway follows the revocations of a cell, or of its only cluster. */
+export function revocationUpstreams(gateway: GatewayOptions, cell?: string): readonly string[] {
   const routes = allRoutes(gateway);
+  const upstreams = upstreamsOf(gateway, cell);
   const hasApi = ([name, start]: [string, string]): boolean =>
-    gateway.upstreams[name] !== undefined &&
-    gateway.bffs?.includes(name) !== false &&
+    upstreams.get(name)?.isBff === true &&
     routes.some(({ upstream, path }) => upstream === name && path.startsWith(start));
-  return (
+  const names =
     gateway.revocations.upstreams ??
     Object.entries(apiPaths)
       .filter(hasApi)
-      .map(([name]) => name)
-  );
+      .map(([name]) => name);
+  return names.flatMap((name) => upstreams.get(name)?.name ?? []);
 }

@@ -9,7 +9,7 @@ interface RouteProblem {
 }
 
 /** Returns the conflicts among routes, and between routes and upstreams. */
-export function* routeProblems(config: RouteLists & { readonly upstreams: object }): Generator<RouteProblem> {
+export function* routeProblems(config: RouteLists, upstreams: readonly string[]): Generator<RouteProblem> {
   const names = new Map<string, keyof RouteLists>();
   for (const list of ['routes', 'extraRoutes'] as const) {
     for (const [index, route] of config[list].entries()) {
@@ -25,8 +25,8 @@ export function* routeProblems(config: RouteLists & { readonly upstreams: object
         yield { path: [list, index, 'name'], message };
       }
       names.set(name, list);
-      if (upstream !== undefined && !optional && !Object.hasOwn(config.upstreams, upstream)) {
-        const known = Object.keys(config.upstreams).join(', ');
+      if (upstream !== undefined && !optional && !upstreams.includes(upstream)) {
+        const known = upstreams.join(', ');
         yield {
           path: [list, index, 'upstream'],
           message: `there is no upstream ${upstream}; expected one of ${known}`,

@@ -2,6 +2,7 @@ import { z } from 'zod';
 import { isOwnScope } from '../identity/own-scopes.ts';
 import { scopes } from '../identity/scopes.ts';
 import { compose } from './compose-schema.ts';
+import { hostPattern } from './fields.ts';
 
 /** Each request is compared with the routes in order, so their number is limited. */
 const maxRoutes = 256;
@@ -20,12 +21,6 @@ const pathPattern = z
   .regex(
     /^(?:\/(?:\*\*)?|(?:\/(?!\.{1,2}(?:\/|$))(?:[\w.~!$&'()+,=:@-]+|\{[a-z]+\}))+(?:\/(?:\*\*)?)?)$/,
     'expected a path such as /mobile/v1/topics/{topic}/**',
-  );
-const hostPattern = z
-  .string()
-  .regex(
-    /^(\*\.)?[a-z0-9-]+(\.[a-z0-9-]+)*$/,
-    'expected a host name in lower case without a port, optionally after *.',
   );
 
 /** RFC 9110 section 5.6.2, in lower case. */

@@ -105,6 +105,18 @@ export const catalogue = {
     remedy: 'Use a token with the missing scope; `grapevine token --scope` issues one.',
     retryable: false,
   },
+  UNKNOWN_CELL: {
+    status: 403,
+    title: 'The gateway has no such cell',
+    remedy: 'Use a token or API key that names one of gateway.cells, and check the header Grapevine-Cell.',
+    retryable: false,
+  },
+  WRONG_CELL: {
+    status: 403,
+    title: 'The credentials belong to another cell',
+    remedy: 'Use the host name of the cell to which the credentials belong, or credentials of this cell.',
+    retryable: false,
+  },
   ADDRESS_REFUSED: {
     status: 403,
     title: 'Requests from this address are not allowed',

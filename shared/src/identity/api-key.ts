@@ -44,6 +44,8 @@ const apiKeyEntrySchema = z.strictObject({
     ),
   /** Scopes for the operator's own services. */
   ownScopes: z.array(ownScopeSchema).max(maxOwnScopes).optional(),
+  /** The cell in which it is valid, or a value that stands for one. Gateways without cells ignore it. */
+  cell: z.string().min(1).max(256).optional(),
   /** Rate limit for this key alone. Without it, requests with the key count towards the limit of its principal. */
   rate: z
     .strictObject({ perSecond: z.int().min(1).max(10_000_000), burst: z.int().min(1).max(10_000_000) })

@@ -15,6 +15,8 @@ export interface VerifiedIdentity {
   readonly subject: string;
   /** Grapevine's scopes and your own. */
   readonly scopes: readonly string[];
+  /** Its cell, if the gateway has cells. The same subject in another cell may be another user. */
+  readonly cell?: string;
 }
 
 /** A request of Express, `node:http` or the Fetch API, or a handshake of socket.io. */
@@ -71,8 +73,13 @@ export function identityVerifier({
 
   return async (request) => {
     try {
-      const { payload } = await jwtVerify<{ sub: string; scope: string }>(headerOf(request), keyFor, options);
-      return { subject: payload.sub, scopes: payload.scope.split(' ').filter((scope) => scope !== '') };
+      const { payload } = await jwtVerify<{ sub: string; scope: string; cell?: string }>(
+        headerOf(request),
+        keyFor,
+        options,
+      );
+      const { sub: subject, scope, cell } = payload;
+      return { subject, scopes: scope.split(' ').filter((one) => one !== ''), ...(cell && { cell }) };
     } catch (error) {
       throw error instanceof errors.JOSEError ? rejected(reasonOf(error, upstream)) : error;
     }

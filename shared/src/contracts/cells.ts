@@ -1,0 +1,21 @@
+import { z } from 'zod';
+
+/** In a request: the cell that the client expects. In a response: the cell that has served it. */
+export const cellHeader = 'grapevine-cell';
+
+/** Where a gateway with cells lists them for operators. */
+export const cellsPath = '/.well-known/grapevine-cells';
+
+export const cellListSchema = z.object({
+  /** That of the caller. */
+  cell: z.string(),
+  cells: z.array(
+    z.object({
+      name: z.string(),
+      hosts: z.array(z.string()).readonly(),
+      /** `ready`, or why the gateway cannot serve it: `starting`, `distrusted` or `unreachable`. */
+      status: z.string(),
+    }),
+  ),
+});
+export type CellList = z.output<typeof cellListSchema>;
