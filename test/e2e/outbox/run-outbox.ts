@@ -74,7 +74,8 @@ export async function runOutbox({ rows, kills, nodes, print }: OutboxRunOptions)
   const accounts = await database.query('SELECT id::text, version FROM accounts WHERE version > 0');
   const expected = new Map<string, number>(accounts.rows.map(({ id, version }) => [id, version]));
   const total = [...expected.values()].reduce((sum, version) => sum + version);
-  const readsAll = (): Promise<false | Message<Change>[]> => readTopic(grapevine).then((all) => all.length >= total && all);
+  const readsAll = (): Promise<false | Message<Change>[]> =>
+    readTopic(grapevine).then((all) => all.length >= total && all);
   assert.deepEqual(lastVersions(await until(`the topic has ${total} messages`, readsAll, stepMs)), expected);
   note(`each of ${total} committed rows is in the topic once, in order for each key`);
 }

@@ -15,6 +15,9 @@ const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
 const server = resources.use(await PostgresServer.start());
 const [admin, first, second] = await Promise.all([server.connect(), server.connect(), server.connect()]);
+// A transaction of autovacuum could be the one that a delay names.
+await admin.query('ALTER SYSTEM SET autovacuum = off');
+await admin.query('SELECT pg_reload_conf()');
 const times = { waitMs: 100, timeoutMs: 30_000 };
 
 function startRoute(config, cluster = new MemoryCluster(), options = {}) {
@@ -75,9 +78,11 @@ test('rows of a key have the order of their commits when the transaction ids hav
 test('a commit ends the wait of an idle source, and so does closing it', async () => {
   const { config, add } = await addOutbox(server, admin);
   await using source = await open(config, { ...times, waitMs: 3_600_000 });
+  const { rows } = await admin.query('SELECT now()::text');
   const reading = source.next();
-  const idle = `SELECT FROM pg_stat_activity WHERE state = 'idle' AND query LIKE '%isFromFuture%${config.schema}%'`;
-  await until(async () => (await admin.query(idle)).rowCount > 0);
+  const idle = `SELECT FROM pg_stat_activity WHERE state = 'idle' AND query LIKE '%hasPosition%'
+    AND query_start > $1`;
+  await until(async () => (await admin.query(idle, [rows[0].now])).rowCount > 0);
   await add('one');
   assert.equal((await reading).length, 1);
   const ended = assert.rejects(source.next(), /the connection was closed/);
@@ -200,9 +205,9 @@ test('after a dump is restored in a clone that is behind, the route fails until 
   const { config, add, cluster, restore } = await dumpAhead();
   await restore(clone);
   const client = await clone.connect();
+  await add('three', client);
   await using route = startRoute({ ...config, url: clone.url() }, cluster);
   const { reason } = await route.reaches('failing');
-  await add('three', client);
   await client.query(/run (UPDATE .*)/.exec(reason)[1]);
   await route.copies('one', 'two', 'three');
 });
@@ -261,4 +266,6 @@ test('the user of the guide connects with a password from a file, and with TLS t
   await assert.rejects(open({ ...secure, tls: undefined }), /certificate/);
   await assert.rejects(open({ ...secure, passwordFile: undefined }), /requires a password; set passwordFile/);
   await assert.rejects(open({ ...secure, passwordFile: undefined, password: 'wrong' }), /authentication failed/);
+  await admin.query(`ALTER TABLE ${config.schema}.outbox ENABLE ROW LEVEL SECURITY`);
+  await assert.rejects(open(secure), /row-level security/);
 });

@@ -2,7 +2,7 @@ import { pause } from '@grapevine/shared/cluster-client/pause.ts';
 import type { OutboxConfig } from '@grapevine/shared/config/outbox-schema.ts';
 import type { Delay, Position, Source, SourceMessage, Start } from '../source.ts';
 import { messageOf } from './outbox-row.ts';
-import { beginning, OutboxTable, type WaitingRow } from './outbox-table.ts';
+import { beginning, OutboxTable, type TableState } from './outbox-table.ts';
 import { PostgresConnection } from './postgres-connection.ts';
 
 /** In milliseconds. */
@@ -56,9 +56,9 @@ export class OutboxSource implements Source {
     try {
       const table = await OutboxTable.open(connection, config);
       await connection.query(`LISTEN ${channel}`);
-      const continues =
-        typeof start === 'object' && 'place' in start && start.place === placeOf(config) && (await table.has(start));
-      const first = continues ? { position: start.position, mark: start.mark } : beginning;
+      const isOwn = typeof start === 'object' && 'place' in start && start.place === placeOf(config);
+      const saved = isOwn ? { position: start.position, mark: start.mark } : beginning;
+      const first = (await table.stateAt(saved)).hasPosition ? saved : beginning;
       return new OutboxSource(connection, table, config, first, waitMs);
     } catch (error) {
       connection.close();
@@ -78,12 +78,13 @@ export class OutboxSource implements Source {
         this.delay = undefined;
         return messages;
       }
-      const waiting = await this.#firstWaiting();
+      const delay = await this.#findDelay();
       if (performance.now() >= endMs) {
-        this.delay = waiting && waitedBefore ? delayOf(waiting) : undefined;
+        // Seen once, it can be a row that has committed between the two statements.
+        this.delay = waitedBefore ? delay : undefined;
         return [];
       }
-      waitedBefore = waiting !== undefined;
+      waitedBefore = delay !== undefined;
       // While rows wait, notifications are ignored: each further commit would cause a read that finds nothing.
       if (waitedBefore) await pause(pollMs, this.#connection.ended);
       else await pause(Math.ceil(endMs - performance.now()) + 1, wakeUp);
@@ -105,15 +106,13 @@ export class OutboxSource implements Source {
     return rows.map((row) => messageOf(row, this.#table.bodyType));
   }
 
-  /** Throws if the reason why there is nothing to read is not one that passes. */
-  async #firstWaiting(): Promise<WaitingRow | undefined> {
-    const { name } = this.#table;
-    if (!(await this.#table.has(this.#last))) {
-      throw new Error(`${name} was restored or replaced, or the row that was read last was changed or deleted`);
-    }
-    const waiting = await this.#table.waitingAfter(this.#last);
-    if (waiting?.isFromFuture !== true) return waiting;
-    throw new Error(`row ${waiting.id} was restored from a clone of this server; run UPDATE ${name} SET server = 0`);
+  /** Finds out why a read has returned nothing. Throws if the table does not continue from the last row. */
+  async #findDelay(): Promise<Delay | undefined> {
+    const state = await this.#table.stateAt(this.#last);
+    if (state.hasPosition) return delayOf(state);
+    throw new Error(
+      `${this.#table.name} was restored or replaced, or the row that was read last was changed or deleted`,
+    );
   }
 
   async #deleteCopied(): Promise<void> {
@@ -128,7 +127,8 @@ function placeOf({ url, schema, table }: OutboxConfig): string {
   return `postgres:${new URL(url).pathname.slice(1)}/${encodeURIComponent(schema)}/${encodeURIComponent(table)}`;
 }
 
-function delayOf({ ageSeconds, transaction, pid }: WaitingRow): Delay {
+function delayOf({ waitingSeconds: seconds, transaction, pid }: TableState): Delay | undefined {
+  if (seconds === null) return undefined;
   const owner = pid === null ? '' : ` (pid ${pid})`;
-  return { seconds: ageSeconds, reason: `rows wait for the end of transaction ${transaction}${owner} in PostgreSQL` };
+  return { seconds, reason: `rows wait for the end of transaction ${transaction}${owner} in PostgreSQL` };
 }

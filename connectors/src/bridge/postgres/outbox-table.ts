@@ -24,15 +24,15 @@ const horizon = 'pg_snapshot_xmin(pg_current_snapshot())::text::bigint';
 /** A restore writes each row again, so that the system column `xmin` changes although the content is the same. */
 const markOfRow = `md5(concat_ws(' ', ${thisServer}, uuid, xmin))`;
 
-/** Committed rows that wait for the horizon. */
-export interface WaitingRow {
-  readonly id: string;
-  readonly ageSeconds: number;
+/** What the table has at and after a position. */
+export interface TableState {
+  /** Whether the row at the position is still the one that was read there. If so, all rows before it were read too. */
+  readonly hasPosition: boolean;
+  /** The age of the next row, whether it is below the horizon or not; null if there is none. */
+  readonly waitingSeconds: number | null;
   /** The oldest transaction in progress, and its server process, which a prepared transaction does not have. */
   readonly transaction: string;
   readonly pid: number | null;
-  /** Whether its turn is a transaction id that this server has not reached. */
-  readonly isFromFuture: boolean;
 }
 
 export class OutboxTable {
@@ -40,6 +40,8 @@ export class OutboxTable {
   readonly name: string;
   readonly bodyType: BodyType;
   readonly #connection: PostgresConnection;
+  /** Follows the size of recent rows, because the server converts all that a statement selects, also those that do not fit. */
+  #batchRows = maxBatch;
 
   private constructor(connection: PostgresConnection, name: string, bodyType: BodyType) {
     this.name = name;
@@ -67,31 +69,26 @@ export class OutboxTable {
     return new OutboxTable(connection, name, found.type);
   }
 
-  /** Whether the row at a position is still the one that was read there. If so, all rows before it were read too. */
-  async has(at: Position): Promise<boolean> {
-    return (await this.#connection.query(`SELECT WHERE ${this.#hasPosition}`, valuesOf(at))).length > 0;
-  }
-
   /** Returns the next rows below the horizon; none if the table does not have the position. */
-  rowsAfter(at: Position): Promise<OutboxRow[]> {
+  async rowsAfter(at: Position): Promise<OutboxRow[]> {
     const columns = `id, uuid, xmin, subject, key, content_type, headers,
       ${this.bodyType === 'bytea' ? 'body' : `convert_to(body::text, 'UTF8')`} AS body`;
-    return this.#connection.query(
+    const rows = await this.#connection.query<OutboxRow & { bytes: number }>(
       `WITH next AS (
          (SELECT 0 AS turn, ${columns} FROM ${this.name}
-          WHERE $1::bigint = 0 AND server <> ${thisServer} AND id > $2::bigint ORDER BY id LIMIT ${maxBatch})
+          WHERE $1::bigint = 0 AND server <> ${thisServer} AND id > $2::bigint ORDER BY id LIMIT $4)
          UNION ALL
          (SELECT turn, ${columns} FROM ${this.name}
           WHERE server = ${thisServer} AND (turn, id) > ($1, $2) AND turn < (SELECT ${horizon})
-          ORDER BY turn, id LIMIT ${maxBatch})
-         ORDER BY turn, id LIMIT ${maxBatch}
+          ORDER BY turn, id LIMIT $4)
+         ORDER BY turn, id LIMIT $4
        ), sized AS (
          SELECT *, sum(least(bytes, ${maxRowBytes})) OVER (ORDER BY turn, id) - least(bytes, ${maxRowBytes}) AS bytes_before
          FROM next, LATERAL (
            SELECT coalesce(octet_length(body), 0)::bigint + octet_length(concat(subject, key, content_type, headers)) AS bytes
          ) size
        )
-       SELECT turn || ':' || id AS position, ${markOfRow} AS mark, uuid,
+       SELECT turn || ':' || id AS position, ${markOfRow} AS mark, uuid, bytes::float,
               CASE WHEN bytes <= ${maxRowBytes} THEN body END AS body,
               CASE WHEN bytes <= ${maxRowBytes} THEN json_build_object(
                 'subject', subject, 'key', key, 'contentType', content_type,
@@ -101,21 +98,27 @@ export class OutboxTable {
                   ELSE to_json(nullif(headers::text, 'null')) END
               ) END AS content
        FROM sized WHERE bytes_before < ${maxBatchBytes} AND ${this.#hasPosition} ORDER BY turn, id`,
-      valuesOf(at),
+      [...valuesOf(at), this.#batchRows],
     );
+    const bytes = rows.reduce((sum, row) => sum + row.bytes, 0);
+    if (bytes > 0) this.#batchRows = Math.min(maxBatch, Math.ceil((rows.length * maxBatchBytes) / bytes));
+    return rows;
   }
 
-  /** Returns the first row after a position, whether it is below the horizon or not. */
-  async waitingAfter(at: Position): Promise<WaitingRow | undefined> {
-    const [row] = await this.#connection.query<WaitingRow>(
-      `SELECT id, extract(epoch FROM now() - created_at)::float AS "ageSeconds", ${horizon} AS transaction,
+  /** Throws if rows have turns that this server has not reached: they would wait, and new rows would overtake them. */
+  async stateAt(at: Position): Promise<TableState> {
+    const rowsOfServer = `${this.name} WHERE server = ${thisServer}`;
+    const [state] = await this.#connection.query<TableState & { isAhead: boolean | null }>(
+      `SELECT ${this.#hasPosition} AS "hasPosition", ${horizon} AS transaction,
+              (SELECT extract(epoch FROM now() - created_at)::float FROM ${rowsOfServer} AND (turn, id) > ($1, $2)
+               ORDER BY turn, id LIMIT 1) AS "waitingSeconds",
               (SELECT min(pid) FROM pg_stat_activity
                WHERE backend_xid::text::bigint = ${horizon} % 4294967296) AS pid,
-              turn >= pg_snapshot_xmax(pg_current_snapshot())::text::bigint AS "isFromFuture"
-       FROM ${this.name} WHERE server = ${thisServer} AND (turn, id) > ($1, $2) ORDER BY turn, id LIMIT 1`,
-      valuesOf(at).slice(0, 2),
+              (SELECT max(turn) FROM ${rowsOfServer}) >= pg_snapshot_xmax(pg_current_snapshot())::text::bigint AS "isAhead"`,
+      valuesOf(at),
     );
-    return row;
+    if (state !== undefined && state.isAhead !== true) return state;
+    throw new Error(`rows were restored from a clone of this server; run UPDATE ${this.name} SET server = 0`);
   }
 
   /**

@@ -28,8 +28,12 @@ export class PostgresConnection {
     });
     const connection = new PostgresConnection(client);
     await client.connect().catch((error: Error) => connection.#fail(error));
-    // The server does not notice that a client has given up while a statement waits for a lock.
-    await connection.query(`SET statement_timeout = ${timeoutMs}`);
+    // The server does not notice that a client has given up while a statement waits for a lock. Without row security, a policy
+    // causes an error instead of hiding rows.
+    await connection.query(
+      `SELECT set_config('statement_timeout', $1, false), set_config('row_security', 'off', false)`,
+      [timeoutMs],
+    );
     return connection;
   }
 
