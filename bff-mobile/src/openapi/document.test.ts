@@ -12,13 +12,16 @@ import { openApiDocument } from './document.ts';
 
 let mobile: MobileUnderTest;
 let id: string;
+let origin: string;
 let erasedId: string;
 before(async () => {
   mobile = await startMobile();
-  ({ id } = await mobile.publish('described', 'first'));
+  ({ id, origin } = await mobile.publish('described', 'first'));
   ({ id: erasedId } = await mobile.publish('described', 'to be erased'));
 });
 after(() => mobile.stop());
+
+const nodeWithLog = () => mobile.cluster.nodes.find((node) => node.origin === origin).name;
 
 /** Returns a valid request for the operation. */
 function requestFor({ method, path, query, body }: Endpoint, more: RequestInit = {}): [string, RequestInit] {
@@ -26,11 +29,13 @@ function requestFor({ method, path, query, body }: Endpoint, more: RequestInit =
     .replace('{topic}', 'described')
     .replace('{pattern}', 'sketched')
     .replace('{group}', 'described')
+    .replace('{node}', nodeWithLog())
+    .replace('{origin}', origin)
     .replace('{session}', 'phone')
     .replace('{id}', method === 'delete' ? erasedId : id);
   const search = query?.shape['limit'] ? '?limit=5' : query?.shape['wait'] ? '?wait=0' : '';
   return [
-    address + search,
+    address + (query?.shape['to'] ? '?from=1&to=1' : search),
     { ...(body === undefined ? {} : post(body.example)), method: method.toUpperCase(), ...more },
   ];
 }

@@ -24,9 +24,9 @@ export function auditService(cluster: ClusterClient): ServiceImpl<typeof Audit> 
       const { items, next } = await headsPage(cluster, caller, parseInput(headsRequestSchema, request, 'request'));
       return { heads: items.map((head) => ({ ...head, size: BigInt(head.size) })), ...(next === null ? {} : { next }) };
     },
-    getConsistencyProof({ from, to, ...log }, context) {
+    getConsistencyProof({ fromSize, toSize, ...log }, context) {
       const caller = callerWith(context, auditScopes);
-      const request = { ...log, from: Number(from), to: Number(to) };
+      const request = { ...log, from: Number(fromSize), to: Number(toSize) };
       return prefixProof(cluster, caller, parseInput(proofRequestSchema, request, 'request'));
     },
     getCheckpoint(request, context) {

@@ -84,7 +84,7 @@ test('the library, GraphQL and gRPC return the same heads, proofs and checkpoint
     signedHeads.items,
   );
   assert.deepEqual(
-    plain(await client.getConsistencyProof({ node, origin, from: BigInt(from), to: BigInt(to) }, options)),
+    plain(await client.getConsistencyProof({ node, origin, fromSize: BigInt(from), toSize: BigInt(to) }, options)),
     proof,
   );
   assert.deepEqual(plain(await client.getCheckpoint({ node, origin }, options)), checkpoint);
