@@ -39,7 +39,8 @@ const consoleSources = [consoleFolder, join(root, 'client/src'), join(root, 'sha
 /**
  * System programs that tests and benchmarks need. `debian` is the package that contains them, or several. With `file`, only this
  * file is extracted, because installing the package would start a server. `conda` is the package of conda-forge for a program
- * that Debian lacks.
+ * that Debian lacks. `versions` is a folder in which Debian keeps the programs as VERSION/bin/NAME, not on PATH. `setting`
+ * is a file that exists during the installation.
  */
 const systemPrograms = [
   { programs: ['openssl'], debian: 'openssl', use: 'the TLS tests', flags: ['--tests'] },
@@ -92,6 +93,15 @@ const systemPrograms = [
   },
   { programs: ['wrk'], debian: 'wrk', use: 'the gateway benchmark', flags: ['--bench'] },
   { programs: ['h2load'], debian: 'nghttp2-client', use: 'the gateway benchmark', flags: ['--bench'] },
+  {
+    programs: ['initdb'],
+    debian: 'postgresql',
+    versions: '/usr/lib/postgresql',
+    // Otherwise the package would create and start a server.
+    setting: { path: '/etc/postgresql-common/createcluster.d/grapevine.conf', text: 'create_main_cluster = false\n' },
+    use: 'the tests of the outbox',
+    flags: ['--long'],
+  },
   { programs: ['weed'], conda: 'seaweedfs=4.18', use: 'the tests of the archive on S3', flags: ['--long'] },
 ];
 
@@ -252,11 +262,16 @@ function runNpm(args) {
 
 function installSystemPrograms() {
   const wanted = systemPrograms.filter(({ flags }) => flags.some((flag) => process.argv.includes(flag)));
-  const isInstalled = ({ programs, file }) =>
-    programs.some(isOnPath) || (file?.endsWith('.so') === true && existsSync(`/${file}`));
   const missing = wanted.filter((entry) => !isInstalled(entry));
   installFromDebian(missing.filter((entry) => entry.debian !== undefined));
   for (const entry of missing) if (entry.conda !== undefined) installFromCondaForge(entry);
+}
+
+function isInstalled({ programs, file, versions }) {
+  if (programs.some(isOnPath)) return true;
+  if (file?.endsWith('.so')) return existsSync(`/${file}`);
+  if (versions === undefined || !existsSync(versions)) return false;
+  return readdirSync(versions).some((version) => isExecutable(join(versions, version, 'bin', programs[0])));
 }
 
 function nameOf({ programs, use }) {
@@ -295,9 +310,16 @@ function installFromDebian(missing) {
       fail(`${program} ${args.join(' ')} failed.\n${lastLines(result)}`, `Install by hand: ${command}`);
   };
   runOrFail('apt-get', ['update'], root);
+  for (const { setting } of missing) if (setting !== undefined) writeUntilExit(setting);
   if (packages.length > 0) runOrFail('apt-get', ['install', '-y', ...packages], root);
   for (const { debian, file } of missing) if (file !== undefined) extractProgram(debian, file, runOrFail);
   process.stderr.write('done.\n');
+}
+
+function writeUntilExit({ path, text }) {
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(path, text);
+  process.once('exit', () => rmSync(path, { force: true }));
 }
 
 /** Runs a program of Debian's package manager. Repeats it while another run holds the lock. */

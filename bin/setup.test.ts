@@ -142,8 +142,7 @@ echo "$DEBIAN_FRONTEND $@" >> ${join(installed.path, 'calls')}; [ "$1" != downlo
 });
 
 test('installs the S3 server of the long tests with micromamba, or says what is missing', async () => {
-  /** What the long tests need of Debian. */
-  const present = { npm: workingNpm };
+  const present = { npm: workingNpm, initdb: '' };
   await using named = await temporaryFolder();
   const missing = (await projectWith(named.path, present))('setup.js', '--long');
   assert.equal(missing.code, 1);
