@@ -25,7 +25,7 @@ export function addMoveArchive(program: Command, context: Context, setExitCode: 
     .command('move-archive')
     .description('Copy the archive from NATS to S3 and verify the copy, while the cluster runs.')
     .option('--config <file>', 'configuration file with `archive.servers` and `archive.s3`')
-    .option('--quick', 'do not compare again the objects that were copied and have not changed since')
+    .option('--quick', 'after a complete run: read only the objects that have changed since')
     .option('--json', 'print the result as JSON')
     .addHelpText(
       'after',

@@ -16,7 +16,9 @@ const nats = resources.use(await NatsServer.start());
 const s3 = resources.use(await S3Server.start());
 
 const log = new OriginLog('own');
-const [first, second] = ['first', 'second'].map((body) => new Uint8Array(encodeFrames([log.segment([{ body }])])));
+const [first, second] = ['first', 'second'].map(
+  (body) => new Uint8Array(encodeFrames([log.segment([{ body }]).segment.bytes])),
+);
 const closing = (opened) => resources.adopt(opened, () => opened.close());
 
 /** An archive in NATS with these objects, and an empty one in S3. */
@@ -57,7 +59,7 @@ test('reports a copy that differs, and replaces it in the next run', async (t) =
   );
   assert.match((await move({ isQuick: true })).problems.join(), /^a: .*S3 returns other bytes/);
   faulty.mock.restore();
-  assert.deepEqual(await move(), { objects: 1, copied: 1, unchanged: 0, problems: [] });
+  assert.deepEqual(await move({ isQuick: true }), { objects: 1, copied: 1, unchanged: 0, problems: [] });
   assert.deepEqual(await contents(), [first]);
 });
 

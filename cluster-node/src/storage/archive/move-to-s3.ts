@@ -22,7 +22,7 @@ const maxProblems = 100;
 export interface Move {
   readonly source: Pick<NatsArchive, 'names' | 'versionOf' | 'get'>;
   readonly target: S3Bucket;
-  /** Whether a copy with the right label is accepted without comparing its bytes. */
+  /** Whether to rely on a complete earlier move, and not to compare its copies again. */
   readonly isQuick: boolean;
   readonly onProgress: (report: MoveReport) => void;
 }
@@ -56,8 +56,7 @@ export async function moveToS3(move: Move): Promise<MoveReport> {
 async function copyWithRetries(move: Move, name: string): Promise<'copied' | 'unchanged'> {
   for (let attempt = 1; ; attempt++) {
     try {
-      // A failed attempt may have left a copy that was not verified.
-      return await copy({ ...move, isQuick: move.isQuick && attempt === 1 }, name);
+      return await copy(move, name);
     } catch (error) {
       if (attempt === maxAttempts || !isArchiveFailure(error)) throw error;
       await pause(retryMs);
@@ -67,14 +66,14 @@ async function copyWithRetries(move: Move, name: string): Promise<'copied' | 'un
 
 async function copy({ source, target, isQuick }: Move, name: string): Promise<'copied' | 'unchanged'> {
   const version = await source.versionOf(name);
-  const label = version ?? 'deleted';
+  const current = version ?? 'deleted';
   const present = await callArchive(never, (signal) => target.describe(name, signal));
   if (present !== undefined && present.label === undefined) {
     throw new Error(
       'A node has written it in S3, so it stays as it is. Nodes must keep archive.servers until the move is complete.',
     );
   }
-  if (isQuick && present?.label === label) return 'unchanged';
+  if (isQuick && present?.label === current) return 'unchanged';
 
   const found = await source.get(name);
   if (found?.version !== version) throw archiveFailure('the object was changed while it was read');
@@ -84,8 +83,10 @@ async function copy({ source, target, isQuick }: Move, name: string): Promise<'c
     const stored = await callArchive(never, (signal) => target.read(name, signal));
     return stored !== undefined && Buffer.compare(stored.bytes, bytes) === 0;
   };
-  if (present?.label === label && (await isCopied())) return 'unchanged';
+  if (present !== undefined && (await isCopied())) return 'unchanged';
 
+  // If this run fails before it has verified the copy, the next quick one must not accept it.
+  const label = isQuick ? 'unverified' : current;
   await callArchive(never, (signal) => target.write(name, { bytes, replaces: present?.version, label }, signal));
   if (await isCopied()) return 'copied';
   throw archiveFailure('S3 returns other bytes than were written');
