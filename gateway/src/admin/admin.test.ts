@@ -52,7 +52,6 @@ test('routes are shown as configured, with their defaults', async () => {
     routes.find(({ name }) => name === 'mobile'),
     {
       name: 'mobile',
-      isBff: true,
       path: '/mobile/v1/**',
       methods: ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE', 'OPTIONS'],
       headers: {},
