@@ -1,11 +1,20 @@
-import { type DeadLetter, listDeadLetters, redrive } from '@grapevine/shared/cluster-client/dead-letters.ts';
+import {
+  type DeadLetter,
+  discardDeadLetter,
+  listDeadLetters,
+  redrive,
+  redriveOne,
+} from '@grapevine/shared/cluster-client/dead-letters.ts';
 import { hashSchema } from '@grapevine/shared/contracts/identifiers.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
+import type { ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
+import type { BffRequest } from '@grapevine/shared/http/bff-server.ts';
+import { parseInput } from '@grapevine/shared/http/parse.ts';
 import { z } from 'zod';
 import { readErrors } from '../contract/errors.ts';
 import { ifNoneMatch } from '../contract/requests.ts';
 import { next, size } from '../contract/responses.ts';
-import { content, endpoint } from '../endpoint.ts';
+import { content, endpoint, type Parameter } from '../endpoint.ts';
 import { nextLink } from '../reply.ts';
 import { groupOf, groupParameter, queueErrors, queueQuerySchema } from './queues.ts';
 
@@ -29,6 +38,20 @@ const redriveSchema = z.object({
     .describe('Those that could not be published. They stay where they are.'),
   remaining: size.describe('Number of dead letters that are left.'),
 });
+
+const letterParameter: Parameter = {
+  name: 'id',
+  in: 'path',
+  schema: hashSchema,
+  description: 'The `id` of the dead letter, as in the list.',
+};
+const letterErrors: readonly ErrorCode[] = [
+  ...queueErrors,
+  'INVALID_TOPIC',
+  'INVALID_ARGUMENT',
+  'NOT_FOUND',
+  'DEAD_LETTER_IN_USE',
+];
 
 export const deadLetterEndpoints = [
   endpoint({
@@ -73,7 +96,50 @@ export const deadLetterEndpoints = [
       return { body: { redriven, refused: [...refused], remaining } };
     },
   }),
+  endpoint({
+    method: 'post',
+    path: '/queues/{group}/dead-letters/{id}/redrive',
+    id: 'redriveDeadLetter',
+    tag: 'queues',
+    summary: 'Repeat one dead letter',
+    description:
+      'Publishes a dead letter to its topic once more, for this group only. If that is refused, the letter stays. Also requires `messages:write`.',
+    scope: operations.leaseDeadLetter.scope,
+    parameters: [groupParameter, letterParameter],
+    responses: [
+      {
+        status: 200,
+        description: 'The dead letter is a job again.',
+        schema: { name: 'RedrivenLetter', of: z.object({ id: hashSchema.describe('Id of the new job.') }) },
+        headers: [],
+      },
+    ],
+    errors: [...letterErrors, 'NO_GROUP', 'SCHEMA_MISMATCH'],
+    async handle({ request, caller }, { cluster }) {
+      return { body: { id: await redriveOne(cluster, caller, groupOf(request), letterIdOf(request)) } };
+    },
+  }),
+  endpoint({
+    method: 'delete',
+    path: '/queues/{group}/dead-letters/{id}',
+    id: 'discardDeadLetter',
+    tag: 'queues',
+    summary: 'Discard one dead letter',
+    description: 'Takes a dead letter off the list without repeating it. Its message stays until it is erased.',
+    scope: operations.leaseDeadLetter.scope,
+    parameters: [groupParameter, letterParameter],
+    responses: [{ status: 204, description: 'The dead letter is discarded.', headers: [] }],
+    errors: letterErrors,
+    async handle({ request, caller }, { cluster }) {
+      await discardDeadLetter(cluster, caller, groupOf(request), letterIdOf(request));
+      return { status: 204 };
+    },
+  }),
 ];
+
+function letterIdOf({ params }: BffRequest): string {
+  return parseInput(hashSchema, params['id'], 'id');
+}
 
 function letterView({ failedMs, originalId, key, ...letter }: DeadLetter): z.output<typeof deadLetterSchema> {
   const failedAt = new Date(failedMs).toISOString();

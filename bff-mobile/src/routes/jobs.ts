@@ -1,3 +1,4 @@
+import { cancelJob } from '@grapevine/shared/cluster-client/cancel-job.ts';
 import { hashSchema } from '@grapevine/shared/contracts/identifiers.ts';
 import { jobStatusSchema, type KnownJobStatus } from '@grapevine/shared/contracts/job-api.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
@@ -53,6 +54,24 @@ export const jobEndpoints = [
     errors: [...queueErrors, 'INVALID_TOPIC', 'NO_GROUP', 'NOT_FOUND'],
     async handle({ request, caller, query: { wait = 0 } }, { cluster }) {
       return { body: jobView(await cluster.jobs.read(caller, groupOf(request), jobIdOf(request), wait * 1_000)) };
+    },
+  }),
+  endpoint({
+    method: 'post',
+    path: '/queues/{group}/jobs/{id}/cancel',
+    id: 'cancelJob',
+    tag: 'queues',
+    summary: 'Cancel a job',
+    description:
+      'A job that waits never runs, and the worker of one that runs is told to stop. One that has ended stays as it is. For callers that may work on the group, and for the author of the job if the group has the name of its topic.',
+    scope: operations.cancelJob.scope,
+    parameters: [groupParameter, jobParameter],
+    responses: [
+      { status: 200, description: 'The final state of the job.', schema: { name: 'Job', of: jobSchema }, headers: [] },
+    ],
+    errors: [...queueErrors, 'INVALID_TOPIC', 'NO_GROUP', 'NOT_FOUND'],
+    async handle({ request, caller }, { cluster }) {
+      return { body: jobView(await cancelJob(cluster, caller, groupOf(request), jobIdOf(request))) };
     },
   }),
 ];

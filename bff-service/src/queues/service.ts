@@ -1,9 +1,17 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import type { ServiceImpl } from '@connectrpc/connect';
+import { cancelJob } from '@grapevine/shared/cluster-client/cancel-job.ts';
+import {
+  type DeadLetter,
+  discardDeadLetter,
+  listDeadLetters,
+  redriveOne,
+} from '@grapevine/shared/cluster-client/dead-letters.ts';
 import { definedOnly } from '@grapevine/shared/cluster-client/defined-only.ts';
 import { withReadTimeout } from '@grapevine/shared/cluster-client/read-timeout.ts';
 import { hashSchema } from '@grapevine/shared/contracts/identifiers.ts';
 import { jobIdsSchema } from '@grapevine/shared/contracts/job-api.ts';
+import { cancellationsRequestSchema } from '@grapevine/shared/contracts/job-control-api.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type { ResponseOf } from '@grapevine/shared/contracts/operations.ts';
 import {
@@ -16,11 +24,17 @@ import {
 } from '@grapevine/shared/contracts/queue-api.ts';
 import { parseInput } from '@grapevine/shared/http/parse.ts';
 import { z } from 'zod';
-import type { GroupSchema, InspectResponseSchema, Queues } from '../generated/grapevine/v1/queues_pb.ts';
+import type {
+  DeadLetterSchema,
+  GroupSchema,
+  InspectResponseSchema,
+  Queues,
+} from '../generated/grapevine/v1/queues_pb.ts';
 import { given } from '../given.ts';
 import { filterView, givenFilter } from '../messages/filter.ts';
 import type { StreamPorts } from '../messages/stream-ports.ts';
 import { callerOf, cutterOf } from '../rpc/rpc-call.ts';
+import { waitForCancellations } from './cancellations.ts';
 import { statusView, watchJobs } from './job-statuses.ts';
 import { groupOf, jobView, progressOf, resultView, settlementsOf } from './jobs.ts';
 import { waitForJobs } from './wait-for-jobs.ts';
@@ -108,6 +122,30 @@ export function queuesService(ports: StreamPorts): ServiceImpl<typeof Queues> {
       );
       yield* withReadTimeout(responses, { readTimeoutMs: ports.slowReaderMs, cut: cutterOf(context) });
     },
+    async cancelJob({ group, id }, context) {
+      const caller = callerOf(context, 'cancelJob');
+      return { job: statusView(await cancelJob(cluster, caller, groupOf(group), parseInput(hashSchema, id, 'id'))) };
+    },
+    async waitForCancellations({ group, after, waitMs }, context) {
+      const caller = callerOf(context, 'waitForCancellations');
+      const wait = parseInput(cancellationsRequestSchema, { after: String(after), waitMs }, 'request');
+      return { cancellations: await waitForCancellations(ports, caller, groupOf(group), wait) };
+    },
+    async listDeadLetters({ group, limit, after }, context) {
+      const caller = callerOf(context, 'inspectGroup');
+      const part = parseInput(partSchema, { limit: given(limit), after: given(after) }, 'request');
+      const { items, next } = await listDeadLetters(cluster, caller, groupOf(group), part);
+      return { deadLetters: items.map(letterView), next: next ?? '' };
+    },
+    async redriveDeadLetter({ group, id }, context) {
+      const caller = callerOf(context, 'leaseDeadLetter');
+      return { id: await redriveOne(cluster, caller, groupOf(group), parseInput(hashSchema, id, 'id')) };
+    },
+    async discardDeadLetter({ group, id }, context) {
+      const caller = callerOf(context, 'leaseDeadLetter');
+      await discardDeadLetter(cluster, caller, groupOf(group), parseInput(hashSchema, id, 'id'));
+      return {};
+    },
     async inspect({ group, limit, after }, context) {
       const caller = callerOf(context, 'inspectGroup');
       const part = parseInput(partSchema, { limit: given(limit), after: given(after) }, 'request');
@@ -139,6 +177,10 @@ function reportView(report: ResponseOf<'inspectGroup'>): MessageInitShape<typeof
     }),
     next: next ?? '',
   };
+}
+
+function letterView({ originalId, key, failedMs, ...letter }: DeadLetter): MessageInitShape<typeof DeadLetterSchema> {
+  return { ...letter, originalId: originalId ?? '', key: key ?? '', failedMs: BigInt(failedMs) };
 }
 
 function groupView(summary: Group): MessageInitShape<typeof GroupSchema> {

@@ -6,6 +6,7 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { WorkRequest, WorkResponseSchema } from '../generated/grapevine/v1/queues_pb.ts';
 import type { StreamPorts } from '../messages/stream-ports.ts';
 import { ReadAhead } from '../rpc/read-ahead.ts';
+import { followCancellations } from './cancellations.ts';
 import { handBack } from './hand-back.ts';
 import { groupOf, jobView, progressOf, resultView, settlementsOf } from './jobs.ts';
 import { waitForJobs } from './wait-for-jobs.ts';
@@ -56,7 +57,7 @@ export async function* work(
       const count = credits.open === 0 && settlements.length > 0 ? allowed(granted) : 0;
       credits.add(granted - count);
       const delivery = { worker, group, credits, writer };
-      delivering ??= deliver(ports, delivery);
+      delivering ??= serve(ports, delivery, waiting[0]?.reportCancellations === true);
       // The end of the loop reports its error.
       delivering.catch((error: unknown) => writer.abort(error).catch(() => undefined));
       await passOnProgress(ports, client, group, waiting);
@@ -150,6 +151,15 @@ interface Delivery {
   readonly group: string;
   readonly credits: Credits;
   readonly writer: WritableStreamDefaultWriter<Response>;
+}
+
+/** Sends what the client does not ask for request by request: jobs, and cancellations if it wants them. */
+async function serve(ports: StreamPorts, delivery: Delivery, reportsCancellations: boolean): Promise<void> {
+  const { worker, group, writer } = delivery;
+  const report = async (): Promise<void> => {
+    for await (const cancellations of followCancellations(ports, worker, group)) await writer.write({ cancellations });
+  };
+  await Promise.all([deliver(ports, delivery), reportsCancellations && report()]);
 }
 
 async function deliver(ports: StreamPorts, delivery: Delivery): Promise<void> {

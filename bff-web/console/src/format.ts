@@ -59,3 +59,8 @@ export function printable(text: string): string {
 
 /** Control and format characters except tab and line feed. They include characters that change the text direction or have no width. */
 const deceptive = /(?![\t\n])[\p{Cc}\p{Cf}\u2028\u2029]/gu;
+
+/** Enough of a message's id to tell it from the others on a page. */
+export function shortId(id: string): string {
+  return id.slice(0, 12);
+}

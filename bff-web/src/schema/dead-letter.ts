@@ -1,10 +1,14 @@
 import {
   type DeadLetter,
   type DeadLetterList,
+  discardDeadLetter,
   listDeadLetters,
   type Redrive,
   redrive,
+  redriveOne,
 } from '@grapevine/shared/cluster-client/dead-letters.ts';
+import { hashSchema } from '@grapevine/shared/contracts/identifiers.ts';
+import { parseInput } from '@grapevine/shared/http/parse.ts';
 import { builder } from './builder.ts';
 import { readSize } from './page-arguments.ts';
 import { groupOf, pageInfoOf, queueRules } from './queue-group.ts';
@@ -72,5 +76,29 @@ builder.mutationField('redriveDeadLetters', (t) =>
     args: { group: t.arg.string({ required: true }) },
     extensions: { ...queueRules, cost: 100 },
     resolve: async (_root, { group }, { cluster, caller }) => redrive(cluster, caller, groupOf(group)),
+  }),
+);
+
+builder.mutationField('redriveDeadLetter', (t) =>
+  t.id({
+    description:
+      'Publishes one dead letter to its topic once more, for this group only, and returns the id of the new job. If that is refused, the letter stays. Also requires `messages:write`.',
+    args: { group: t.arg.string({ required: true }), id: t.arg.id({ required: true }) },
+    extensions: { ...queueRules, cost: 20 },
+    resolve: async (_root, { group, id }, { cluster, caller }) =>
+      redriveOne(cluster, caller, groupOf(group), parseInput(hashSchema, id, 'id')),
+  }),
+);
+
+builder.mutationField('discardDeadLetter', (t) =>
+  t.id({
+    description:
+      'Takes a dead letter off the list without repeating it, and returns its id. Its message stays until it is erased.',
+    args: { group: t.arg.string({ required: true }), id: t.arg.id({ required: true }) },
+    extensions: { ...queueRules, cost: 20 },
+    resolve: async (_root, { group, id }, { cluster, caller }) => {
+      await discardDeadLetter(cluster, caller, groupOf(group), parseInput(hashSchema, id, 'id'));
+      return id;
+    },
   }),
 );

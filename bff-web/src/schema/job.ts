@@ -1,3 +1,4 @@
+import { cancelJob } from '@grapevine/shared/cluster-client/cancel-job.ts';
 import { hashSchema } from '@grapevine/shared/contracts/identifiers.ts';
 import { type JobStatus, jobIdsSchema } from '@grapevine/shared/contracts/job-api.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
@@ -42,6 +43,18 @@ builder.queryField('job', (t) =>
     extensions: { ...rules },
     resolve: async (_root, { group, id }, { cluster, caller }) =>
       cluster.jobs.read(caller, groupOf(group), parseInput(hashSchema, id, 'id')),
+  }),
+);
+
+builder.mutationField('cancelJob', (t) =>
+  t.field({
+    type: JobStatusType,
+    description:
+      'Cancels a job, and returns its final state. A job that waits never runs, and the worker of one that runs is told to stop. One that has ended stays as it is. For callers that may work on the group, and for the author of the job if the group has the name of its topic.',
+    args: { group: t.arg.string({ required: true }), id: t.arg.id({ required: true }) },
+    extensions: { scope: operations.cancelJob.scope, cost: 20 },
+    resolve: async (_root, { group, id }, { cluster, caller }) =>
+      cancelJob(cluster, caller, groupOf(group), parseInput(hashSchema, id, 'id')),
   }),
 );
 

@@ -56,6 +56,7 @@ export interface Redrive {
 const maxRefusedMs = 10_000;
 
 type Cluster = Pick<ClusterClient, 'call' | 'messagesByIds' | 'publish'>;
+type Reader = Pick<GroupReport, 'group' | 'topics'>;
 
 /** Returns the dead letters of a group that were not repeated since, oldest first. */
 export async function listDeadLetters(
@@ -85,9 +86,7 @@ export async function redrive(cluster: Cluster, caller: Caller, group: string): 
   const { depth, maxAttempts } = await cluster.call(caller, 'inspectGroup', { group: dead, limit: 1 });
   if (depth === 0) return { redriven: 0, refused: [], remaining: 0 };
   const { topics } = await cluster.call(caller, 'inspectGroup', { group, limit: 1 });
-  // Letters that are refused a few times would otherwise move to a dead-letter topic of their own.
-  if (maxAttempts < limits.attempts)
-    await cluster.call(caller, 'defineGroup', { group: dead, maxAttempts: limits.attempts });
+  await allowAllAttempts(cluster, caller, { group: dead, maxAttempts });
   const { jobs } = await cluster.call(caller, 'lease', { group: dead, count: limits.leasedJobs });
   if (jobs.length === 0) return { redriven: 0, refused: [], remaining: depth };
   const refusals = await publishAll(cluster, caller, { group, topics }, jobs);
@@ -107,32 +106,89 @@ export async function redrive(cluster: Cluster, caller: Caller, group: string): 
   return { redriven, refused, remaining };
 }
 
+/**
+ * Like `redrive`, for the dead letter with this id. Returns the id of the new job. Throws the errors of `takeDeadLetter`, and those of the
+ * publish, after which the letter stays.
+ */
+export async function redriveOne(cluster: Cluster, caller: Caller, group: string, id: string): Promise<string> {
+  requireScope(caller.identity, 'messages:write');
+  const dead = deadLetterTopic(group);
+  const report = await cluster.call(caller, 'inspectGroup', { group, limit: 1 });
+  const { message, receipt } = await takeDeadLetter(cluster, caller, group, id);
+  const settle = (outcome: 'done' | 'release') =>
+    cluster.call(caller, 'settle', { group: dead, settlements: [{ outcome, receipt }] });
+  const { results } = await publishFor(cluster, caller, report, [draftOf(group, message)]).catch(async (error) => {
+    await settle('release');
+    throw error;
+  });
+  await settle('done');
+  return results[0]?.id ?? '';
+}
+
+/** Takes a dead letter off the list without repeating it. Its message stays in the topic. Throws the errors of `takeDeadLetter`. */
+export async function discardDeadLetter(cluster: Cluster, caller: Caller, group: string, id: string): Promise<void> {
+  const { receipt } = await takeDeadLetter(cluster, caller, group, id);
+  await cluster.call(caller, 'settle', { group: deadLetterTopic(group), settlements: [{ outcome: 'done', receipt }] });
+}
+
+/** Leases a dead letter, so that no other request repeats it meanwhile. Throws `NOT_FOUND` if it is not on the list, and `DEAD_LETTER_IN_USE`. */
+async function takeDeadLetter(cluster: Cluster, caller: Caller, group: string, id: string): Promise<Job> {
+  const dead = deadLetterTopic(group);
+  const { maxAttempts, depth } = await cluster.call(caller, 'inspectGroup', { group: dead, limit: 1 });
+  if (depth > 0) await allowAllAttempts(cluster, caller, { group: dead, maxAttempts });
+  const { job } = await cluster.call(caller, 'leaseDeadLetter', { group: dead, id });
+  if (job !== undefined) return job;
+  throw new GrapevineError(
+    'NOT_FOUND',
+    `The group ${group} has no dead letter ${id}. It may have been repeated or discarded.`,
+  );
+}
+
+/** Letters that are refused a few times would otherwise move to a dead-letter topic of their own. */
+async function allowAllAttempts(
+  cluster: Cluster,
+  caller: Caller,
+  { group, maxAttempts }: Pick<GroupReport, 'group' | 'maxAttempts'>,
+): Promise<void> {
+  if (maxAttempts < limits.attempts) await cluster.call(caller, 'defineGroup', { group, maxAttempts: limits.attempts });
+}
+
 /** Publishes the messages in their order. Returns for each why it was refused, or undefined. */
 async function publishAll(
   cluster: Cluster,
   caller: Caller,
-  { group, topics }: Pick<GroupReport, 'group' | 'topics'>,
+  reader: Reader,
   jobs: readonly Job[],
 ): Promise<readonly (GrapevineError | undefined)[]> {
   const publish = async (messages: readonly DraftInput[]): Promise<GrapevineError | undefined> => {
-    const unread = messages.find(({ topic }) => !topics.includes(topic))?.topic;
-    if (unread !== undefined) {
-      return new GrapevineError('INVALID_ARGUMENT', `The group ${group} does not read the topic ${unread} any more.`);
-    }
     try {
-      await cluster.publish(caller, { messages }, deadLetterTopic(group));
+      await publishFor(cluster, caller, reader, messages);
       return undefined;
     } catch (error) {
       if (error instanceof GrapevineError) return error;
       throw error;
     }
   };
-  const drafts = jobs.map(({ message }) => draftOf(group, message));
+  const drafts = jobs.map(({ message }) => draftOf(reader.group, message));
   // One request for all. If it is refused, one for each shows which messages are the reason.
   if ((await publish(drafts)) === undefined) return drafts.map(() => undefined);
   const refusals: (GrapevineError | undefined)[] = [];
   for (const draft of drafts) refusals.push(await publish([draft]));
   return refusals;
+}
+
+/** Throws `INVALID_ARGUMENT` for messages that the group would never get. */
+async function publishFor(
+  cluster: Cluster,
+  caller: Caller,
+  { group, topics }: Reader,
+  messages: readonly DraftInput[],
+) {
+  const unread = messages.find(({ topic }) => !topics.includes(topic))?.topic;
+  if (unread !== undefined) {
+    throw new GrapevineError('INVALID_ARGUMENT', `The group ${group} does not read the topic ${unread} any more.`);
+  }
+  return await cluster.publish(caller, { messages }, deadLetterTopic(group));
 }
 
 /** The original without what was added to it when it failed. */

@@ -12,6 +12,7 @@ const startPage: Pick<RouteInput, 'redirect' | 'scopes' | 'methods'> = {
 };
 const publishers = [...operations.publish.scope];
 const jobReaders = [...operations.readJobs.scope];
+const jobCancellers = [...operations.cancelJob.scope];
 const revokers = { read: [...operations.listRevocations.scope], write: [...operations.revoke.scope] };
 const webUsers = [operations.readPage.scope, ...publishers, 'cluster:revoke' as const, 'cluster:audit' as const];
 const schemaUsers = [...operations.readSchema.scope];
@@ -140,6 +141,12 @@ export const builtInRoutes: RouteInput[] = [
     longPoll: true,
     scopes: jobReaders,
   },
+  {
+    ...queuesApi,
+    name: 'mobile-cancel-job',
+    path: '/mobile/v1/queues/{group}/jobs/{id}/cancel',
+    scopes: jobCancellers,
+  },
   { ...queuesApi, name: 'mobile-queue', path: '/mobile/v1/queues/{group}/**' },
   mobileApi,
   calls('service-publish', '/grapevine.v1.Messages/Publish', publishers),
@@ -148,6 +155,15 @@ export const builtInRoutes: RouteInput[] = [
   { ...calls('service-lease', '/grapevine.v1.Queues/Lease', operations.lease.scope), longPoll: true },
   calls('service-job', '/grapevine.v1.Queues/GetJob', jobReaders),
   calls('service-watch-jobs', '/grapevine.v1.Queues/WatchJobs', jobReaders),
+  calls('service-cancel-job', '/grapevine.v1.Queues/CancelJob', jobCancellers),
+  {
+    ...calls(
+      'service-cancellations',
+      '/grapevine.v1.Queues/WaitForCancellations',
+      operations.waitForCancellations.scope,
+    ),
+    longPoll: true,
+  },
   calls('service-queues', '/grapevine.v1.Queues/**', operations.lease.scope),
   calls('service-signal', '/grapevine.v1.Presence/SendSignal', publishers),
   calls('service-join', '/grapevine.v1.Presence/Join', publishers),

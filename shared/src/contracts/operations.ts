@@ -11,6 +11,7 @@ import { checkpointSchema } from './audit.ts';
 import { forgetRequestSchema, forgetResponseSchema } from './forget.ts';
 import { hashSchema, originSchema } from './identifiers.ts';
 import * as jobs from './job-api.ts';
+import * as control from './job-control-api.ts';
 import { limits } from './limits.ts';
 import { messageSchema } from './message.ts';
 import { messageCountSchema } from './message-count.ts';
@@ -319,6 +320,29 @@ export const queueOperations = {
     body: jobs.jobChangesRequestSchema,
     response: jobs.jobChangesResponseSchema,
     waits: 'forNews',
+  },
+  /** Settles a job as cancelled. It changes nothing if the job is settled, or if `readJobs` would call it unknown. */
+  cancelJob: {
+    ...groupCommand,
+    path: '/v1/queues/:group/cancel',
+    scope: ['queues:work', 'messages:write', 'messages:post'],
+    body: control.oneJobSchema,
+  },
+  /** Returns cancellations of jobs that workers may have as soon as there are any, and none after `waitMs`. */
+  waitForCancellations: {
+    ...groupCommand,
+    path: '/v1/queues/:group/cancellations',
+    body: control.cancellationsRequestSchema,
+    response: control.cancellationsResponseSchema,
+    waits: 'forNews',
+  },
+  /** Leases one dead letter. The group is its topic. Throws `DEAD_LETTER_IN_USE` if it is leased already. */
+  leaseDeadLetter: {
+    ...groupCommand,
+    path: '/v1/queues/:group/lease-dead-letter',
+    body: control.oneJobSchema,
+    response: control.deadLetterLeaseSchema,
+    waits: 'forJobs',
   },
   /** The responses to these requests have reached no worker. Their jobs return at once, and use no attempt. */
   abandon: { ...groupCommand, path: '/v1/queues/:group/abandon', body: queues.abandonRequestSchema },

@@ -19,9 +19,9 @@ export const previousRelease = {
   isBff: (headers: Readonly<Record<string, unknown>>): boolean =>
     headers[newCodesHeader] === undefined && headers[watermarksHeader] !== undefined,
   /** Its owners respond to these with `NOT_FOUND`, which counts as success. Without `abandon`, lost jobs return when their leases end. */
-  unknownOperations: new Set<OperationName>(['abandon', 'reportProgress']),
+  unknownOperations: new Set<OperationName>(['abandon', 'reportProgress', 'waitForCancellations']),
   /** The same, but these fail until the group has another owner. */
-  missingOperations: new Set<OperationName>(['readJobs', 'jobChanges']),
+  missingOperations: new Set<OperationName>(['readJobs', 'jobChanges', 'cancelJob', 'leaseDeadLetter']),
   /** Its owners refuse settlements with these members, which are then sent without them. */
-  newSettlementMembers: new Set(['result']),
+  newSettlementMembers: new Set(['result', 'postpone']),
 } as const;

@@ -77,6 +77,8 @@ const outcomeSchema = z.discriminatedUnion('outcome', [
     reason,
     /** Replaces the usual delay, which grows with each attempt. */
     delayMs: z.int().min(0).max(limits.retryDelayMs).optional(),
+    /** The job has not failed, so this attempt does not count. */
+    postpone: z.literal(true).optional(),
   }),
   /** Further attempts would be useless. */
   z.strictObject({ outcome: z.literal('reject'), receipt: receiptSchema, reason }),

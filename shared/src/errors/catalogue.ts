@@ -197,6 +197,12 @@ export const catalogue = {
     remedy: 'Only a node that has stopped for good can be forgotten. Stop it first, or wait until it counts as dead.',
     retryable: true,
   },
+  DEAD_LETTER_IN_USE: {
+    status: 409,
+    title: 'The dead letter is being repeated or discarded',
+    remedy: 'Retry shortly. If the other request was interrupted, the letter is free when its lease ends, usually after 30 s.',
+    retryable: true,
+  },
   SCHEMA_INCOMPATIBLE: {
     status: 409,
     title: 'The new schema could reject messages that the current one accepts',

@@ -33,6 +33,7 @@ const uses = {
   signals: { GraphQL: 'signal join', REST: 'signal join leave', gRPC: 'Presence/SendSignal Presence/Join' },
   readsSchemas: { GraphQL: 'checkMessage messageSchema messageSchemas', REST: 'checkMessage getSchema listSchemas' },
   readsJobs: { GraphQL: 'job jobUpdates', REST: 'getJob', gRPC: 'Queues/GetJob Queues/WatchJobs' },
+  cancelsJobs: { GraphQL: 'cancelJob', REST: 'cancelJob', gRPC: 'Queues/CancelJob' },
   needsRead: {
     GraphQL: `inclusionProof message messageCount messages node topic topics
       messageAdded messageErased presenceChanged signals`,
@@ -41,11 +42,13 @@ const uses = {
   },
   isForbidden: {
     GraphQL: `cluster clusterChanged messageSeen forget repair setMessageSchema removeMessageSchema queueGroup queueGroups
-      unsettledMessages deadLetters defineQueueGroup removeQueueGroup replayQueueGroup redriveDeadLetters revoke revocations
+      unsettledMessages deadLetters defineQueueGroup removeQueueGroup replayQueueGroup redriveDeadLetters
+      redriveDeadLetter discardDeadLetter revoke revocations
       auditNodes signedHeads consistencyProof checkpoint`,
     REST: `getConsistency setSchema removeSchema listGroups inspectGroup defineGroup removeGroup replayGroup listDeadLetters
-      redriveDeadLetters revoke listRevocations listAuditNodes listHeads getConsistencyProof getCheckpoint`,
+      redriveDeadLetters redriveDeadLetter discardDeadLetter revoke listRevocations listAuditNodes listHeads getConsistencyProof getCheckpoint`,
     gRPC: `Cluster/Consistency Cluster/Compare Queues/Define Queues/Remove Queues/Lease Queues/Settle Queues/Extend Queues/Work
+      Queues/WaitForCancellations Queues/ListDeadLetters Queues/RedriveDeadLetter Queues/DiscardDeadLetter
       Queues/ReportProgress Queues/Inspect Queues/Replay Queues/ListGroups Revocations/Revoke Revocations/ListRevocations
       Audit/ListNodes Audit/ListHeads Audit/GetConsistencyProof Audit/GetCheckpoint`,
   },
@@ -142,6 +145,25 @@ test('it reads its own jobs, and learns nothing about those of others', async ()
     [other, reader].map((token) => call(name, token, { group, id })),
   );
   assert.deepEqual(await Promise.all(refusals), Array(6).fill('NOT_FOUND'));
+});
+
+test('it cancels its own jobs only, and only in the group with the name of their topic', async () => {
+  const [group, moderation] = [newRoom(), newRoom()];
+  await operator.queue(moderation).define({ topics: [group] });
+  const [own, other] = await Promise.all(['auth0|1', 'auth0|12'].map((one) => tokenOf(one)));
+  const stateOf = async (name, id) => {
+    const url = `${cluster.gateway}/mobile/v1/queues/${encodeURIComponent(name)}/jobs/${id}`;
+    return (await request(url, { token: cluster.tokens.operator })).body.state;
+  };
+  const cancelWith = async (name) => {
+    const { id } = await clientWith(own).publish(group, 'mine');
+    assert.equal(await call(name, other, { group, id }), 'NOT_FOUND', name);
+    assert.equal(await call(name, own, { group: moderation, id }), 'FORBIDDEN', name);
+    assert.equal(await stateOf(group, id), 'waiting', name);
+    assert.equal(await call(name, own, { group, id }), 'ok', name);
+    assert.deepEqual([await stateOf(group, id), await stateOf(moderation, id)], ['cancelled', 'waiting'], name);
+  };
+  await Promise.all(namesOf(uses.cancelsJobs).map(cancelWith));
 });
 
 test('it signals and is present in its own topics only', async () => {

@@ -85,6 +85,14 @@ export const pauseMutation = `mutation Pause($group: String!, $paused: Boolean!)
 export const removeGroupSchema = z.object({ removeQueueGroup: z.string() });
 export const removeGroupMutation = 'mutation Remove($group: String!) { removeQueueGroup(name: $group) }';
 
+export const redriveOneSchema = z.object({ redriveDeadLetter: z.string() });
+export const redriveOneMutation =
+  'mutation RedriveOne($group: String!, $id: ID!) { redriveDeadLetter(group: $group, id: $id) }';
+
+export const discardSchema = z.object({ discardDeadLetter: z.string() });
+export const discardMutation =
+  'mutation Discard($group: String!, $id: ID!) { discardDeadLetter(group: $group, id: $id) }';
+
 export const redriveSchema = z.object({
   redriveDeadLetters: z.object({
     redriven: z.number(),

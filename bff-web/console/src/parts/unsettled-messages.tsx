@@ -1,5 +1,5 @@
 import type { UnsettledMessage } from '../api/queues.ts';
-import { count, dateAndTime, duration, printable, time } from '../format.ts';
+import { count, dateAndTime, duration, printable, shortId, time } from '../format.ts';
 import { links } from '../route.ts';
 import { type Column, DataTable } from './data-table.tsx';
 import { Badge } from './node-table.tsx';
@@ -30,7 +30,7 @@ const columns: readonly Column<UnsettledMessage>[] = [
 export function MessageLink({ id }: { readonly id: string }) {
   return (
     <a href={links.message(id)}>
-      <code>{id.slice(0, 12)}…</code>
+      <code>{shortId(id)}…</code>
     </a>
   );
 }

@@ -1,3 +1,4 @@
+import { hashSchema } from '@grapevine/shared/contracts/identifiers.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type { Command } from 'commander';
 import { z } from 'zod';
@@ -6,6 +7,7 @@ import { addTargetOptions, type TargetOptions } from '../../calls/target.ts';
 import { CommandError } from '../../command-error.ts';
 import type { Context } from '../../context.ts';
 import { exitCodes } from '../../exit-codes.ts';
+import { messageId } from '../../terminal/message-id.ts';
 import { printableJson, printableLine } from '../../terminal/printable.ts';
 import { table } from '../../terminal/table.ts';
 import { wholeNumber } from '../../terminal/whole-number.ts';
@@ -29,6 +31,7 @@ const redriveSchema = z.object({
   refused: z.array(z.object({ id: z.string(), code: z.string(), detail: z.string() })),
   remaining: z.int(),
 });
+const redrivenSchema = z.object({ id: hashSchema });
 
 /** Longest part of a body in a table. */
 const shownBody = 40;
@@ -64,18 +67,24 @@ export function addRedrive(queue: Command, context: Context): void {
     .command('redrive')
     .description('Publish the dead letters of a group to their topics once more.')
     .argument('<group>', groupHelp)
+    .argument('[id]', 'only the dead letter with this id, as `queue dead` shows it', messageId)
     .addHelpText(
       'after',
       `
 Only this group gets them as jobs. The principal of the token becomes their author. If the command is interrupted, run
 it again: no message is published twice. Needs a token with the scopes queues:work, messages:read and messages:write.
 Exit codes: ${exitCodes.ok} published · ${exitCodes.failed} refused · ${exitCodes.unreachable} unreachable · ${exitCodes.usage} wrong usage
-Example:
-  grapevine queue redrive invoices`,
+Examples:
+  grapevine queue redrive invoices
+  grapevine queue redrive invoices 93a7be0f25ea04046c1fd66f95e7110f14824d29eaa6cfc6c6f5e3e67059e21d`,
     );
   addTargetOptions(command);
-  command.action(async (group: string, options: TargetOptions) => {
+  command.action(async (group: string, id: string | undefined, options: TargetOptions) => {
     const client = await gatewayFor(context, options);
+    if (id !== undefined) {
+      const job = await client.post(redrivenSchema, `${pathOf(group)}/dead-letters/${id}/redrive`, {});
+      return void context.stdout.write(`Published it once more, as ${job.id}.\n`);
+    }
     const left = new Set<string>();
     let count = 0;
     for (;;) {
@@ -99,5 +108,26 @@ Example:
         `${remaining === 1 ? 'one dead letter is' : `${remaining} dead letters are`} left.${hint}`,
       );
     }
+  });
+}
+
+export function addDiscard(queue: Command, context: Context): void {
+  const command = queue
+    .command('discard')
+    .description('Take a dead letter off the list without repeating it.')
+    .argument('<group>', groupHelp)
+    .argument('<id>', 'the id of the dead letter, as `queue dead` shows it', messageId)
+    .addHelpText(
+      'after',
+      `
+Its message stays in the topic GROUP.dead until retention or \`grapevine erase\` erases it.
+Example:
+  grapevine queue discard invoices 93a7be0f25ea04046c1fd66f95e7110f14824d29eaa6cfc6c6f5e3e67059e21d`,
+    );
+  addTargetOptions(command);
+  command.action(async (group: string, id: string, options: TargetOptions) => {
+    const client = await gatewayFor(context, options);
+    await client.delete(`${pathOf(group)}/dead-letters/${id}`);
+    context.stdout.write('Discarded the dead letter.\n');
   });
 }

@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import type { Context } from '../../context.ts';
-import { addDead, addRedrive } from './dead-letters.ts';
+import { addCancel } from './cancel.ts';
+import { addDead, addDiscard, addRedrive } from './dead-letters.ts';
 import { addList, addShow } from './inspect.ts';
 import { addAdd, addJob } from './jobs.ts';
 import { addDefine, addPauseAndResume, addRemove, addReplay } from './settings.ts';
@@ -28,6 +29,8 @@ Examples:
   addPauseAndResume(queue, context);
   addReplay(queue, context);
   addRemove(queue, context);
+  addCancel(queue, context);
   addDead(queue, context);
   addRedrive(queue, context);
+  addDiscard(queue, context);
 }

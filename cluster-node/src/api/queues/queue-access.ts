@@ -1,3 +1,4 @@
+import { isDeadLetterTopic } from '@grapevine/shared/contracts/queue-headers.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Identity } from '@grapevine/shared/identity/identity.ts';
 import { mayPost } from '@grapevine/shared/identity/publish-rules.ts';
@@ -27,6 +28,19 @@ export function jobAccess(identity: Identity, group: string): JobFilter {
   return (topics, job) =>
     hasGroupAccess(identity, group, topics) ||
     (job === undefined ? topics.some(mayAdd) : job.author === identity.subject && mayAdd(job.topic));
+}
+
+/**
+ * Like `jobAccess`, but throws `FORBIDDEN` for an author unless the group has the name of the job's topic. Other groups, such as those of webhooks
+ * or of a moderation, must get a message whether its author likes it or not.
+ */
+export function cancelAccess(identity: Identity, group: string): JobFilter {
+  const isVisible = jobAccess(identity, group);
+  return (topics, job) => {
+    if (job === undefined || !isVisible(topics, job)) return false;
+    if (job.topic !== group || isDeadLetterTopic(group)) requireGroupAccess(identity, group, topics);
+    return true;
+  };
 }
 
 function mayWorkOn(identity: Identity, group: string): boolean {

@@ -7,7 +7,7 @@ import type { QueueService } from '../../queues/driver/queue-service.ts';
 import type { Exchange, Handlers } from '../dispatcher.ts';
 import type { RequestBatchOptions } from '../request-batch.ts';
 import { leaseFor, type Sender, workFor } from './leasing.ts';
-import { hasGroupAccess, jobAccess, requireGroupAccess } from './queue-access.ts';
+import { cancelAccess, hasGroupAccess, jobAccess, requireGroupAccess } from './queue-access.ts';
 import { workForEach } from './work-batch.ts';
 
 export function queueHandlers(
@@ -40,6 +40,14 @@ export function queueHandlers(
     jobChanges: inGroup(({ group, after, waitMs }, { request }) =>
       queues.jobChanges(group, after, { waitMs, signal: closeSignal(request.socket) }),
     ),
+    cancelJob: ({ group, id }, { identity }) => queues.control.cancel(group, id, cancelAccess(identity, group)),
+    waitForCancellations: inGroup(async ({ group, ...wait }, { request }) => ({
+      cancellations: await queues.control.cancellations(group, wait, closeSignal(request.socket)),
+    })),
+    async leaseDeadLetter({ group, id }, exchange) {
+      requireGroupAccess(exchange.identity, group, [group]);
+      return await queues.control.leaseDeadLetter(group, id, senderOf(exchange).call);
+    },
     abandon: inGroup(({ group, calls }) => queues.abandon(group, calls)),
     removeGroup: inGroup(({ group }) => queues.remove(group)),
     replayGroup: inGroup(({ group, fromMs }) => queues.replay(group, { fromMs })),

@@ -1,5 +1,5 @@
 import type { Now } from '../../replication/core/ports.ts';
-import type { DeadLetter } from './events.ts';
+import type { DeadLetter, Outcome } from './events.ts';
 import type { GroupState } from './group-state.ts';
 import type { Message } from './message.ts';
 import { RangeSet } from './range-set.ts';
@@ -14,10 +14,19 @@ export interface FailedMessage {
   readonly reason: string;
   /** Whether there are no further attempts, whatever the group's rules allow. */
   readonly isFinal: boolean;
+  /** Whether its worker wants it later, without having failed. */
+  readonly isPostponed?: boolean;
   /** Whether a repeated message has no further runs either. */
   readonly endsRepetition?: boolean;
   /** Time until the next attempt, if there is one. */
   readonly delayMs: number;
+}
+
+/** Returns a failure as its worker wants it. */
+export function asReported(failure: FailedMessage, outcome: Extract<Outcome, { reason: string }>): FailedMessage {
+  if (outcome.kind === 'reject') return { ...failure, isFinal: true };
+  const { delayMs = failure.delayMs, isPostponed = false } = outcome;
+  return { ...failure, delayMs, isPostponed, attempts: isPostponed ? failure.message.failures : failure.attempts };
 }
 
 /** What becomes of some messages, and the records that say so. */
@@ -50,9 +59,9 @@ export function decide(
     else settled.push(message);
   };
   for (const message of done) end(message);
-  for (const { message, attempts, reason, isFinal, endsRepetition, delayMs } of failed) {
+  for (const { message, attempts, reason, isFinal, isPostponed, endsRepetition, delayMs } of failed) {
     const { origin, seq } = message.position;
-    if (isFinal || attempts >= rules.maxAttempts) {
+    if (isFinal || (attempts >= rules.maxAttempts && isPostponed !== true)) {
       if (endsRepetition === true) settled.push(message);
       else end(message);
       const letter = { group, origin, seq, reason, attempts };

@@ -20,8 +20,13 @@ export type Receipt = Pick<Delivery, 'origin' | 'seq' | 'token' | 'attempt' | 'r
 export type Outcome =
   /** `result` is JSON. */
   | { readonly kind: 'done'; readonly result?: string | undefined }
-  /** `delayMs` replaces the usual delay. */
-  | { readonly kind: 'retry'; readonly reason: string; readonly delayMs?: number }
+  /** `delayMs` replaces the usual delay. With `isPostponed`, this attempt does not count. */
+  | {
+      readonly kind: 'retry';
+      readonly reason: string;
+      readonly delayMs?: number | undefined;
+      readonly isPostponed?: boolean;
+    }
   /** Further attempts would be useless: the message moves to the dead-letter topic. */
   | { readonly kind: 'reject'; readonly reason: string }
   /** The worker has not started. Another one gets the message immediately, and this attempt does not count. */
@@ -110,6 +115,16 @@ export type QueueEvent =
     }
   /** Its result is `jobs`. */
   | { readonly type: 'read-jobs'; readonly ticket: number; readonly group: string; readonly jobs: readonly JobQuery[] }
+  /** Ends a job for good, whether it waits or a worker has it. */
+  | { readonly type: 'cancel-job'; readonly ticket: number; readonly group: string; readonly place: Place }
+  /** Like `lease`, for one job and without waiting. */
+  | {
+      readonly type: 'lease-job';
+      readonly ticket: number;
+      readonly group: string;
+      readonly place: Place;
+      readonly call?: string | undefined;
+    }
   /** Changes the rules that are given. A new group skips the messages that were published before `skipBeforeMs`. */
   | {
       readonly type: 'define';
@@ -133,6 +148,7 @@ export type QueueEvent =
  * - `not-confirmed`: the result depends on earlier records that a majority of the voters does not have yet.
  * - `different-topics`: the group exists with other topics, another filter or another order, which cannot change.
  * - `no-group`: the group was removed, or there is nothing to remove.
+ * - `in-use`: a worker has the job.
  * - `too-many`: too many workers are waiting.
  * - `store-failed`: the disk refused the records, or a dead letter could not be read. The worker still has its messages.
  */
@@ -143,6 +159,7 @@ export type Refusal =
   | 'not-confirmed'
   | 'different-topics'
   | 'no-group'
+  | 'in-use'
   | 'too-many'
   | 'store-failed';
 
@@ -168,6 +185,8 @@ export type QueueEffect =
   | { readonly type: 'extended'; readonly ticket: number; readonly leaseMs: readonly number[] }
   | { readonly type: 'noted'; readonly ticket: number }
   | { readonly type: 'jobs'; readonly ticket: number; readonly states: readonly JobState[] }
+  /** The job of a `cancel-job` event is settled, by this event or before. With `token`, a worker may still have it, under an earlier one. */
+  | { readonly type: 'job-cancelled'; readonly ticket: number; readonly token: Token | undefined }
   | { readonly type: 'defined'; readonly ticket: number }
   | { readonly type: 'removed'; readonly ticket: number }
   | { readonly type: 'replayed'; readonly ticket: number }

@@ -4,7 +4,7 @@ import type { Now } from '../../replication/core/ports.ts';
 import { Backlog } from './backlog.ts';
 import { clockTolerance } from './clock-tolerance.ts';
 import type { Confirmed } from './confirmations.ts';
-import { decide, type FailedMessage } from './decision.ts';
+import { asReported, decide, type FailedMessage } from './decision.ts';
 import type { DeliveryRates } from './delivery-rates.ts';
 import type { DeadLetter, Delivery, QueueEffect, Receipt, Refusal, Settlement, SettlementResult } from './events.ts';
 import type { GroupState } from './group-state.ts';
@@ -258,11 +258,7 @@ export class GroupQueue {
       if (outcome.kind === 'done') done.push(message);
       else if (outcome.kind === 'gone' || (outcome.kind === 'retry' && this.#ports.isGone(receipt, message.runMs)))
         gone.push(message);
-      else {
-        const failure = this.#failed(message, outcome.reason);
-        if (outcome.kind === 'reject') failed.push({ ...failure, isFinal: true });
-        else failed.push({ ...failure, delayMs: outcome.delayMs ?? failure.delayMs });
-      }
+      else failed.push(asReported(this.#failed(message, outcome.reason), outcome));
       return true;
     });
     this.#decide({ gone, done, failed }, now, (confirmation) => {
@@ -283,7 +279,7 @@ export class GroupQueue {
     const { leaseMs, maxLeaseMs } = this.#options;
     const holds: Hold[] = [];
     const untilMs = receipts.map((receipt) => {
-      const message = this.#held(receipt, now);
+      const message = this.#extendable(receipt, now);
       if (message?.lease === undefined) return 0;
       const { lease } = message;
       this.#leases.extend(message, lease, Math.min(now.monotonicMs + leaseMs, lease.sinceMs + maxLeaseMs));
@@ -305,8 +301,46 @@ export class GroupQueue {
   }
 
   progress(receipt: Receipt, progress: string, now: Now): void {
-    const lease = this.#held(receipt, now)?.lease;
+    const lease = this.#extendable(receipt, now)?.lease;
     if (lease !== undefined) lease.progress = progress;
+  }
+
+  /** Returns a message of the group, and reads it if it is not in memory or settled. */
+  lookUp(place: Place, now: Now): Message | undefined {
+    this.load(now);
+    const loaded = this.#backlog.get(place);
+    if (loaded !== undefined || this.state.isSettled(place)) return loaded;
+    const message = this.#backlog.find(place);
+    if (message === undefined) return undefined;
+    this.#backlog.adopt(message);
+    this.#admit([message], now);
+    return message;
+  }
+
+  /** Writes the records that cancel a message that is waiting or leased. Meanwhile, workers can neither get nor settle it. */
+  withdraw(message: Message, records: readonly (GroupRecord | JobResult)[], confirmed: Confirmed): void {
+    if (message.state === 'leased') this.#leases.end(message);
+    else {
+      this.#schedule.occupy(message);
+      this.#withhold(message);
+    }
+    this.#ports.write(records, [], (confirmation, then) => {
+      if (confirmation === 'held' && message.lease !== undefined) message.lease.isCancelled = true;
+      if (confirmation !== 'lost') this.#restore(message, then);
+      if (confirmation === 'failed') this.#backlog.restart();
+      confirmed(confirmation, then);
+    });
+  }
+
+  /** Leases a waiting message, whatever it waits for. */
+  deliverOutOfTurn(message: Message, want: Pick<Want, 'ticket' | 'call'>, now: Now): void {
+    this.#schedule.occupy(message);
+    this.#promise(want.ticket, [this.#reserve(message, want, now)], now);
+  }
+
+  /** Whether workers may have messages from an earlier owner that has not written that down. */
+  mayHaveUnknownLeases({ monotonicMs }: Now): boolean {
+    return monotonicMs < this.#inherited.startedMs + this.#options.leaseMs * clockTolerance;
   }
 
   /** Moves those of the messages that no worker has to the dead-letter topic. */
@@ -447,15 +481,21 @@ export class GroupQueue {
     this.#ports.emit({ type: 'refused', ticket, why, owner: undefined });
   }
 
-  /** Returns a message without counting an attempt. The next owner would wait for a lease that was written down, and then count one. */
+  /** Returns a message without counting an attempt. */
   #release(message: Message, now: Now): void {
     this.#inFlight--;
     this.#schedule.add(message, now);
+    const records = this.#holdEnd(message, now);
+    if (records.length > 0) this.#ports.write(records, [], () => {});
+  }
+
+  /** Returns the record that ends a lease that was written down. The next owner would wait for it, and then count an attempt. */
+  #holdEnd(message: Message, now: Now): GroupRecord[] {
     const { lease, position } = message;
     const hold = lease?.isRecorded === true ? holdOf(message, lease, now) : this.state.hold(position);
-    if (hold === undefined || hold.leaseMs === 0) return;
+    if (hold === undefined || hold.leaseMs === 0) return [];
     const holds = [{ ...hold, token: this.#ports.nextToken(), heldMs: 0, leaseMs: 0 }];
-    this.#ports.write([{ kind: 'hold', group: this.group, replay: this.state.replay, holds }], [], () => {});
+    return [{ kind: 'hold', group: this.group, replay: this.state.replay, holds }];
   }
 
   /** Schedules messages that were just read, and settles those that no worker will get. */
@@ -525,7 +565,7 @@ export class GroupQueue {
     }
   }
 
-  #reserve(message: Message, { call }: Want, { monotonicMs: sinceMs }: Now): Message {
+  #reserve(message: Message, { call }: Pick<Want, 'call'>, { monotonicMs: sinceMs }: Now): Message {
     const [token, attempt] = [this.#ports.nextToken(), message.failures + 1];
     this.#suspects.leased(message);
     this.#withhold(message);
@@ -594,6 +634,11 @@ export class GroupQueue {
     if (receipt.token.epoch >= epoch || !isLastDelivery(state, receipt, failures)) return undefined;
     const message = loaded ?? this.#backlog.find(receipt);
     return message?.lease === undefined ? this.#resume(message, receipt, failures, now) : undefined;
+  }
+
+  /** Like `#held`, for a worker that continues. A cancelled message keeps its key until its worker has stopped. */
+  #extendable(receipt: Receipt, now: Now): Message | undefined {
+    return this.#backlog.get(receipt)?.lease?.isCancelled === true ? undefined : this.#held(receipt, now);
   }
 
   /** Returns a message whose lease has ended, if no other worker has it yet. A success then saves the next attempt. */
@@ -665,7 +710,10 @@ export class GroupQueue {
     const { replay } = state;
     const decision = decide(state, gone, done, failed, now, nextRunMs);
     const { settled, retried, deadLetters } = decision;
-    const records = [...newResults(this.#ports, done, decision), ...decision.records];
+    const holdEnds = failed.flatMap(({ message, isPostponed }) =>
+      isPostponed === true ? this.#holdEnd(message, now) : [],
+    );
+    const records = [...newResults(this.#ports, done, decision), ...decision.records, ...holdEnds];
     this.#ports.write(records, deadLetters, (confirmation, then) => {
       if (confirmation === 'held') {
         for (const message of settled) this.#settled(message, then);
@@ -696,7 +744,7 @@ export class GroupQueue {
     this.#schedule.add(message, now);
   }
 
-  /** The disk refused the records, so the worker keeps the message. Without a worker, it has to be read again. */
+  /** Gives a message back to its worker after a write. One without a worker is forgotten, and has to be read again unless it is settled. */
   #restore(message: Message, now: Now): void {
     const { lease } = message;
     if (lease === undefined) {
@@ -709,6 +757,7 @@ export class GroupQueue {
 function failedBefore(message: Message, { runMs, attempts, retryAtMs }: Failure, now: Now): void {
   message.runMs = runMs;
   message.failures = attempts;
+  const isNextRun = attempts === 0 && retryAtMs === runMs;
   // A wrong clock must not delay it for longer than any retry.
-  message.retryMs = attempts === 0 ? 0 : now.monotonicMs + Math.min(maxRetryDelayMs, retryAtMs - now.wallMs);
+  message.retryMs = isNextRun ? 0 : now.monotonicMs + Math.min(maxRetryDelayMs, retryAtMs - now.wallMs);
 }

@@ -70,6 +70,8 @@ export interface Lease {
   readonly call?: string | undefined;
   /** Whether this owner has written it down, or is doing so. */
   isRecorded?: boolean;
+  /** Whether the job was cancelled, so that the lease only keeps its key until the worker has stopped. */
+  isCancelled?: boolean;
   /** What the worker has reported last, as JSON. */
   progress?: string;
   /** What the worker has returned, as JSON. */

@@ -54,9 +54,7 @@ export class SingleNode {
   }
 
   /** Returns the response to a request, if there is one yet. */
-  request(
-    event: Extract<QueueEvent, { type: 'lease' | 'settle' | 'extend' | 'define' | 'remove' | 'replay' | 'expire' }>,
-  ): QueueEffect | undefined {
+  request(event: Extract<QueueEvent, { ticket: number }>): QueueEffect | undefined {
     this.step(event);
     return this.response(event.ticket);
   }

@@ -20,6 +20,7 @@ import {
 import { GroupQueue, type Inheritance, type LeaseOptions } from './group-queue.ts';
 import type { GroupState } from './group-state.ts';
 import { Groups } from './groups.ts';
+import { cancelJob, leaseJob } from './job-control.ts';
 import type { JobResult, ResultReader } from './job-result.ts';
 import { type JobStatePorts, JobStates } from './job-states.ts';
 import { leaseMsOf } from './leases.ts';
@@ -291,6 +292,10 @@ export class Queues {
       case 'read-jobs':
         this.#readJobs(event, now);
         break;
+      case 'cancel-job':
+      case 'lease-job':
+        this.#controlJob(event, now);
+        break;
       case 'define':
       case 'remove':
       case 'replay':
@@ -406,6 +411,22 @@ export class Queues {
         if (states === undefined) this.#refuse(ticket, 'not-confirmed');
         else this.#emit({ type: 'jobs', ticket, states });
       });
+    });
+  }
+
+  #controlJob(event: Extract<QueueEvent, { type: 'cancel-job' | 'lease-job' }>, now: Now): void {
+    const { ticket, group } = event;
+    this.#withQueue(event, (queue, tenure) => {
+      const ports = {
+        queue,
+        nextToken: () => this.#nextToken(tenure),
+        emit: (effect: QueueEffect) => this.#emit(effect),
+      };
+      // The records would name the replay before the pending one, which makes them void.
+      if (this.#isReplaying(group)) this.#refuse(ticket, 'no-owner');
+      else if (!this.mayDeliver(group, now.monotonicMs)) this.#refuse(ticket, 'no-quorum');
+      else if (event.type === 'cancel-job') cancelJob(ports, event, now);
+      else leaseJob(ports, event, now);
     });
   }
 

@@ -1,5 +1,10 @@
 import type { JobChangesResponse, JobStatus, ProgressRequest } from '@grapevine/shared/contracts/job-api.ts';
 import type {
+  Cancellation,
+  CancellationsRequest,
+  DeadLetterLease,
+} from '@grapevine/shared/contracts/job-control-api.ts';
+import type {
   ExtendResponse,
   GroupList,
   GroupReport,
@@ -33,6 +38,16 @@ export type JobFilter = (
   job: { readonly topic: string; readonly author: string } | undefined,
 ) => boolean;
 
+/** Acts on single jobs. The methods throw like those of `QueueService`. */
+export interface JobControl {
+  /** Settles a job as cancelled, unless it is settled or `isAllowed` refuses it. */
+  cancel(group: string, id: string, isAllowed: JobFilter): Promise<void>;
+  /** Returns cancellations of jobs that workers may have, as soon as there are any. */
+  cancellations(group: string, request: CancellationsRequest, signal: AbortSignal): Promise<Cancellation[]>;
+  /** Leases one message of a dead-letter topic, which is also the name of its group. Throws `DEAD_LETTER_IN_USE`. */
+  leaseDeadLetter(group: string, id: string, call: string | undefined): Promise<DeadLetterLease>;
+}
+
 /**
  * The work queues of a node for the HTTP layer. Only the owner of a group can serve it: the methods throw `NOT_OWNER` with its name,
  * `NO_QUORUM` if this node reaches too few voters, and `UNAVAILABLE` while the group has no owner.
@@ -40,6 +55,7 @@ export type JobFilter = (
 export interface QueueService {
   /** Whether this node is a voter that still reads the records of the queues, or asks the other voters for the first time. */
   readonly isAboutToVote: boolean;
+  readonly control: JobControl;
   /**
    * Returns the topics that a group reads, as far as this node knows; none if it was removed. `ifNew`: those with which it is about to be
    * defined, unless it exists. Waits a little for a node that is starting.

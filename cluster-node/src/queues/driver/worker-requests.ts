@@ -26,10 +26,11 @@ import { preferredOwner, slotOf } from '../core/slots.ts';
 import { addedSettingIn, givenRules } from './given-rules.ts';
 import { isGone } from './gone-messages.ts';
 import { GroupReports } from './group-reports.ts';
+import { JobControlRequests } from './job-control-requests.ts';
 import { type Found, JobMessages, type JobMessagesParts } from './job-messages.ts';
 import { findJob, type JobViews, statusOf } from './job-statuses.ts';
 import type { QueueDriver, QueueNode, QueueRequest, QueueResponse } from './queue-driver.ts';
-import type { GroupFilter, JobFilter, LeaseWait, QueueService } from './queue-service.ts';
+import type { GroupFilter, JobControl, JobFilter, LeaseWait, QueueService } from './queue-service.ts';
 import { fencingToken, parseReceipt, receiptText } from './receipts.ts';
 import { SettlementBatches } from './settlement-batches.ts';
 import type { Vote, VoteQuestion } from './voters.ts';
@@ -58,6 +59,7 @@ type Refused = Extract<QueueResponse, { type: 'refused' }>;
 
 /** Serves the requests of workers at this node. */
 export class WorkerRequests implements QueueService {
+  readonly control: JobControl;
   readonly #parts: WorkerRequestsParts;
   readonly #reports: GroupReports;
   readonly #messages: JobMessages;
@@ -71,6 +73,13 @@ export class WorkerRequests implements QueueService {
     this.#parts = parts;
     this.#reports = new GroupReports(parts);
     this.#messages = new JobMessages(parts);
+    this.control = new JobControlRequests({
+      ...parts,
+      stopping: this.#stop.signal,
+      confirmed: (request) => this.#confirmed(request),
+      readJob: async (group, delivery) =>
+        this.#jobOf(group, delivery, (await this.#messages.read([group], [delivery]))[0]),
+    });
   }
 
   get isAboutToVote(): boolean {
@@ -292,6 +301,8 @@ export class WorkerRequests implements QueueService {
           'GROUP_IN_USE',
           `The group ${group} has other topics, another filter or another order, and has workers or has processed or skipped messages.`,
         );
+      case 'in-use':
+        return new GrapevineError('DEAD_LETTER_IN_USE', 'Another request or a worker has this dead letter.', retry);
       case 'no-group':
         return new GrapevineError('NO_GROUP', `There is no group ${group}.`);
       case 'store-failed':
@@ -352,8 +363,8 @@ function outcomeOf(settlement: SettleRequest['settlements'][number]): Outcome {
   if (settlement.outcome === 'done') return { kind: 'done', result: settlement.result };
   if (settlement.outcome === 'release') return { kind: 'release' };
   const { outcome: kind, reason } = settlement;
-  if (kind === 'reject' || settlement.delayMs === undefined) return { kind, reason };
-  return { kind, reason, delayMs: settlement.delayMs };
+  if (kind === 'reject') return { kind, reason };
+  return { kind, reason, delayMs: settlement.delayMs, isPostponed: settlement.postpone === true };
 }
 
 function notOwner(group: string, owner: string): GrapevineError {

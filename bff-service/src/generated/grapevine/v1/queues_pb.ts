@@ -12,7 +12,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file grapevine/v1/queues.proto.
  */
 export const file_grapevine_v1_queues: GenFile = /*@__PURE__*/
-  fileDesc("ChlncmFwZXZpbmUvdjEvcXVldWVzLnByb3RvEgxncmFwZXZpbmUudjEi2gIKDURlZmluZVJlcXVlc3QSDQoFZ3JvdXAYASABKAkSDgoGdG9waWNzGAIgAygJEhQKB29yZGVyZWQYAyABKAhIAIgBARIUCgxtYXhfYXR0ZW1wdHMYBCABKA0SFQoNbWF4X2luX2ZsaWdodBgFIAEoDRITCgZwYXVzZWQYBiABKAhIAYgBARIWCg5za2lwX2JlZm9yZV9tcxgHIAEoBBIkCgZmaWx0ZXIYCCABKAsyFC5ncmFwZXZpbmUudjEuRmlsdGVyEisKCnJhdGVfbGltaXQYCSABKAsyFy5ncmFwZXZpbmUudjEuUmF0ZUxpbWl0EhYKCW1heF9kZXB0aBgKIAEoDUgCiAEBEhkKDGtlZXBfcmVzdWx0cxgLIAEoCEgDiAEBQgoKCF9vcmRlcmVkQgkKB19wYXVzZWRCDAoKX21heF9kZXB0aEIPCg1fa2VlcF9yZXN1bHRzIikKCVJhdGVMaW1pdBIMCgRqb2JzGAEgASgNEg4KBnBlcl9tcxgCIAEoDSIQCg5EZWZpbmVSZXNwb25zZSIeCg1SZW1vdmVSZXF1ZXN0Eg0KBWdyb3VwGAEgASgJIhAKDlJlbW92ZVJlc3BvbnNlIj0KDExlYXNlUmVxdWVzdBINCgVncm91cBgBIAEoCRINCgVjb3VudBgCIAEoDRIPCgd3YWl0X21zGAMgASgNIjAKDUxlYXNlUmVzcG9uc2USHwoEam9icxgBIAMoCzIRLmdyYXBldmluZS52MS5Kb2IivQEKA0pvYhImCgdtZXNzYWdlGAEgASgLMhUuZ3JhcGV2aW5lLnYxLk1lc3NhZ2USDwoHcmVjZWlwdBgCIAEoCRIVCg1mZW5jaW5nX3Rva2VuGAMgASgEEg8KB2F0dGVtcHQYBCABKA0SEAoIbGVhc2VfbXMYBSABKA0SFwoPaWRlbXBvdGVuY3lfa2V5GAYgASgJEhkKDGtlZXBzX3Jlc3VsdBgHIAEoCEgAiAEBQg8KDV9rZWVwc19yZXN1bHQiTQoNU2V0dGxlUmVxdWVzdBINCgVncm91cBgBIAEoCRItCgtzZXR0bGVtZW50cxgCIAMoCzIYLmdyYXBldmluZS52MS5TZXR0bGVtZW50IokBCgpTZXR0bGVtZW50Eg8KB3JlY2VpcHQYASABKAkSJgoHb3V0Y29tZRgCIAEoDjIVLmdyYXBldmluZS52MS5PdXRjb21lEg4KBnJlYXNvbhgDIAEoCRIVCghkZWxheV9tcxgEIAEoDUgAiAEBEg4KBnJlc3VsdBgKIAEoCUILCglfZGVsYXlfbXMiQQoOU2V0dGxlUmVzcG9uc2USLwoHcmVzdWx0cxgBIAMoDjIeLmdyYXBldmluZS52MS5TZXR0bGVtZW50UmVzdWx0IjAKDUV4dGVuZFJlcXVlc3QSDQoFZ3JvdXAYASABKAkSEAoIcmVjZWlwdHMYAiADKAkiIgoORXh0ZW5kUmVzcG9uc2USEAoIbGVhc2VfbXMYASADKA0ijAEKC1dvcmtSZXF1ZXN0Eg0KBWdyb3VwGAEgASgJEg8KB2NyZWRpdHMYAiABKA0SLQoLc2V0dGxlbWVudHMYAyADKAsyGC5ncmFwZXZpbmUudjEuU2V0dGxlbWVudBIuCghwcm9ncmVzcxgEIAMoCzIcLmdyYXBldmluZS52MS5Qcm9ncmVzc1JlcG9ydCJZCgxXb3JrUmVzcG9uc2USHgoDam9iGAEgASgLMhEuZ3JhcGV2aW5lLnYxLkpvYhIpCgdzZXR0bGVkGAIgAygLMhguZ3JhcGV2aW5lLnYxLlNldHRsZWRKb2IiTQoKU2V0dGxlZEpvYhIPCgdyZWNlaXB0GAEgASgJEi4KBnJlc3VsdBgCIAEoDjIeLmdyYXBldmluZS52MS5TZXR0bGVtZW50UmVzdWx0IlUKFVJlcG9ydFByb2dyZXNzUmVxdWVzdBINCgVncm91cBgBIAEoCRItCgdyZXBvcnRzGAIgAygLMhwuZ3JhcGV2aW5lLnYxLlByb2dyZXNzUmVwb3J0IjMKDlByb2dyZXNzUmVwb3J0Eg8KB3JlY2VpcHQYASABKAkSEAoIcHJvZ3Jlc3MYAiABKAkiGAoWUmVwb3J0UHJvZ3Jlc3NSZXNwb25zZSIqCg1HZXRKb2JSZXF1ZXN0Eg0KBWdyb3VwGAEgASgJEgoKAmlkGAIgASgJIjYKDkdldEpvYlJlc3BvbnNlEiQKA2pvYhgBIAEoCzIXLmdyYXBldmluZS52MS5Kb2JTdGF0dXMiLgoQV2F0Y2hKb2JzUmVxdWVzdBINCgVncm91cBgBIAEoCRILCgNpZHMYAiADKAkiOQoRV2F0Y2hKb2JzUmVzcG9uc2USJAoDam9iGAEgASgLMhcuZ3JhcGV2aW5lLnYxLkpvYlN0YXR1cyKJAQoJSm9iU3RhdHVzEgoKAmlkGAEgASgJEg0KBXN0YXRlGAIgASgJEhAKCGF0dGVtcHRzGAMgASgNEgsKA3doeRgEIAEoCRIQCgh1bnRpbF9tcxgFIAEoBBIOCgZyZWFzb24YBiABKAkSEAoIcHJvZ3Jlc3MYByABKAkSDgoGcmVzdWx0GAggASgJIj0KDkluc3BlY3RSZXF1ZXN0Eg0KBWdyb3VwGAEgASgJEg0KBWxpbWl0GAIgASgNEg0KBWFmdGVyGAMgASgJIqsDCg9JbnNwZWN0UmVzcG9uc2USDgoGdG9waWNzGAEgAygJEg8KB29yZGVyZWQYAiABKAgSFAoMbWF4X2F0dGVtcHRzGAMgASgNEg0KBW93bmVyGAQgASgJEhEKCWluX2ZsaWdodBgFIAEoDRIxCgl1bnNldHRsZWQYBiADKAsyHi5ncmFwZXZpbmUudjEuVW5zZXR0bGVkTWVzc2FnZRIMCgRuZXh0GAcgASgJEhUKDW1heF9pbl9mbGlnaHQYCCABKA0SDgoGcGF1c2VkGAkgASgIEg0KBWRlcHRoGAogASgEEhEKCW9sZGVzdF9tcxgLIAEoBBIQCghyZXRyeWluZxgMIAEoDRIUCgxkZWFkX2xldHRlcnMYDSABKAQSJAoGZmlsdGVyGA4gASgLMhQuZ3JhcGV2aW5lLnYxLkZpbHRlchIrCgpyYXRlX2xpbWl0GA8gASgLMhcuZ3JhcGV2aW5lLnYxLlJhdGVMaW1pdBIWCgltYXhfZGVwdGgYECABKA1IAIgBARIUCgxrZWVwX3Jlc3VsdHMYESABKAhCDAoKX21heF9kZXB0aCIvCg1SZXBsYXlSZXF1ZXN0Eg0KBWdyb3VwGAEgASgJEg8KB2Zyb21fbXMYAiABKAQiEAoOUmVwbGF5UmVzcG9uc2UiMQoRTGlzdEdyb3Vwc1JlcXVlc3QSDQoFbGltaXQYASABKA0SDQoFYWZ0ZXIYAiABKAkiRwoSTGlzdEdyb3Vwc1Jlc3BvbnNlEiMKBmdyb3VwcxgBIAMoCzITLmdyYXBldmluZS52MS5Hcm91cBIMCgRuZXh0GAIgASgJIo4BCgVHcm91cBIMCgRuYW1lGAEgASgJEg4KBnRvcGljcxgCIAMoCRIOCgZwYXVzZWQYAyABKAgSDQoFb3duZXIYBCABKAkSDQoFZGVwdGgYBSABKAQSEQoJb2xkZXN0X21zGAYgASgEEhAKCHJldHJ5aW5nGAcgASgNEhQKDGRlYWRfbGV0dGVycxgIIAEoBCKhAQoQVW5zZXR0bGVkTWVzc2FnZRIKCgJpZBgBIAEoCRINCgV0b3BpYxgCIAEoCRILCgNrZXkYAyABKAkSEAoIYXR0ZW1wdHMYBCABKA0SCwoDd2h5GAUgASgJEhAKCHVudGlsX21zGAYgASgEEg4KBnJlYXNvbhgHIAEoCRIOCgZiZWhpbmQYCCABKAkSFAoMcHVibGlzaGVkX21zGAkgASgEKnAKB091dGNvbWUSFwoTT1VUQ09NRV9VTlNQRUNJRklFRBAAEhAKDE9VVENPTUVfRE9ORRABEhEKDU9VVENPTUVfUkVUUlkQAhISCg5PVVRDT01FX1JFSkVDVBADEhMKD09VVENPTUVfUkVMRUFTRRAEKnAKEFNldHRsZW1lbnRSZXN1bHQSIQodU0VUVExFTUVOVF9SRVNVTFRfVU5TUEVDSUZJRUQQABIdChlTRVRUTEVNRU5UX1JFU1VMVF9TRVRUTEVEEAESGgoWU0VUVExFTUVOVF9SRVNVTFRfTEFURRACMoAHCgZRdWV1ZXMSQwoGRGVmaW5lEhsuZ3JhcGV2aW5lLnYxLkRlZmluZVJlcXVlc3QaHC5ncmFwZXZpbmUudjEuRGVmaW5lUmVzcG9uc2USQwoGUmVtb3ZlEhsuZ3JhcGV2aW5lLnYxLlJlbW92ZVJlcXVlc3QaHC5ncmFwZXZpbmUudjEuUmVtb3ZlUmVzcG9uc2USQAoFTGVhc2USGi5ncmFwZXZpbmUudjEuTGVhc2VSZXF1ZXN0GhsuZ3JhcGV2aW5lLnYxLkxlYXNlUmVzcG9uc2USQwoGU2V0dGxlEhsuZ3JhcGV2aW5lLnYxLlNldHRsZVJlcXVlc3QaHC5ncmFwZXZpbmUudjEuU2V0dGxlUmVzcG9uc2USQwoGRXh0ZW5kEhsuZ3JhcGV2aW5lLnYxLkV4dGVuZFJlcXVlc3QaHC5ncmFwZXZpbmUudjEuRXh0ZW5kUmVzcG9uc2USQQoEV29yaxIZLmdyYXBldmluZS52MS5Xb3JrUmVxdWVzdBoaLmdyYXBldmluZS52MS5Xb3JrUmVzcG9uc2UoATABElsKDlJlcG9ydFByb2dyZXNzEiMuZ3JhcGV2aW5lLnYxLlJlcG9ydFByb2dyZXNzUmVxdWVzdBokLmdyYXBldmluZS52MS5SZXBvcnRQcm9ncmVzc1Jlc3BvbnNlEkgKBkdldEpvYhIbLmdyYXBldmluZS52MS5HZXRKb2JSZXF1ZXN0GhwuZ3JhcGV2aW5lLnYxLkdldEpvYlJlc3BvbnNlIgOQAgESTgoJV2F0Y2hKb2JzEh4uZ3JhcGV2aW5lLnYxLldhdGNoSm9ic1JlcXVlc3QaHy5ncmFwZXZpbmUudjEuV2F0Y2hKb2JzUmVzcG9uc2UwARJLCgdJbnNwZWN0EhwuZ3JhcGV2aW5lLnYxLkluc3BlY3RSZXF1ZXN0Gh0uZ3JhcGV2aW5lLnYxLkluc3BlY3RSZXNwb25zZSIDkAIBEkMKBlJlcGxheRIbLmdyYXBldmluZS52MS5SZXBsYXlSZXF1ZXN0GhwuZ3JhcGV2aW5lLnYxLlJlcGxheVJlc3BvbnNlElQKCkxpc3RHcm91cHMSHy5ncmFwZXZpbmUudjEuTGlzdEdyb3Vwc1JlcXVlc3QaIC5ncmFwZXZpbmUudjEuTGlzdEdyb3Vwc1Jlc3BvbnNlIgOQAgFiBnByb3RvMw", [file_grapevine_v1_messages]);
+  fileDesc("ChlncmFwZXZpbmUvdjEvcXVldWVzLnByb3RvEgxncmFwZXZpbmUudjEi2gIKDURlZmluZVJlcXVlc3QSDQoFZ3JvdXAYASABKAkSDgoGdG9waWNzGAIgAygJEhQKB29yZGVyZWQYAyABKAhIAIgBARIUCgxtYXhfYXR0ZW1wdHMYBCABKA0SFQoNbWF4X2luX2ZsaWdodBgFIAEoDRITCgZwYXVzZWQYBiABKAhIAYgBARIWCg5za2lwX2JlZm9yZV9tcxgHIAEoBBIkCgZmaWx0ZXIYCCABKAsyFC5ncmFwZXZpbmUudjEuRmlsdGVyEisKCnJhdGVfbGltaXQYCSABKAsyFy5ncmFwZXZpbmUudjEuUmF0ZUxpbWl0EhYKCW1heF9kZXB0aBgKIAEoDUgCiAEBEhkKDGtlZXBfcmVzdWx0cxgLIAEoCEgDiAEBQgoKCF9vcmRlcmVkQgkKB19wYXVzZWRCDAoKX21heF9kZXB0aEIPCg1fa2VlcF9yZXN1bHRzIikKCVJhdGVMaW1pdBIMCgRqb2JzGAEgASgNEg4KBnBlcl9tcxgCIAEoDSIQCg5EZWZpbmVSZXNwb25zZSIeCg1SZW1vdmVSZXF1ZXN0Eg0KBWdyb3VwGAEgASgJIhAKDlJlbW92ZVJlc3BvbnNlIj0KDExlYXNlUmVxdWVzdBINCgVncm91cBgBIAEoCRINCgVjb3VudBgCIAEoDRIPCgd3YWl0X21zGAMgASgNIjAKDUxlYXNlUmVzcG9uc2USHwoEam9icxgBIAMoCzIRLmdyYXBldmluZS52MS5Kb2IivQEKA0pvYhImCgdtZXNzYWdlGAEgASgLMhUuZ3JhcGV2aW5lLnYxLk1lc3NhZ2USDwoHcmVjZWlwdBgCIAEoCRIVCg1mZW5jaW5nX3Rva2VuGAMgASgEEg8KB2F0dGVtcHQYBCABKA0SEAoIbGVhc2VfbXMYBSABKA0SFwoPaWRlbXBvdGVuY3lfa2V5GAYgASgJEhkKDGtlZXBzX3Jlc3VsdBgHIAEoCEgAiAEBQg8KDV9rZWVwc19yZXN1bHQiTQoNU2V0dGxlUmVxdWVzdBINCgVncm91cBgBIAEoCRItCgtzZXR0bGVtZW50cxgCIAMoCzIYLmdyYXBldmluZS52MS5TZXR0bGVtZW50IpsBCgpTZXR0bGVtZW50Eg8KB3JlY2VpcHQYASABKAkSJgoHb3V0Y29tZRgCIAEoDjIVLmdyYXBldmluZS52MS5PdXRjb21lEg4KBnJlYXNvbhgDIAEoCRIVCghkZWxheV9tcxgEIAEoDUgAiAEBEhAKCHBvc3Rwb25lGAUgASgIEg4KBnJlc3VsdBgKIAEoCUILCglfZGVsYXlfbXMiQQoOU2V0dGxlUmVzcG9uc2USLwoHcmVzdWx0cxgBIAMoDjIeLmdyYXBldmluZS52MS5TZXR0bGVtZW50UmVzdWx0IjAKDUV4dGVuZFJlcXVlc3QSDQoFZ3JvdXAYASABKAkSEAoIcmVjZWlwdHMYAiADKAkiIgoORXh0ZW5kUmVzcG9uc2USEAoIbGVhc2VfbXMYASADKA0iqgEKC1dvcmtSZXF1ZXN0Eg0KBWdyb3VwGAEgASgJEg8KB2NyZWRpdHMYAiABKA0SLQoLc2V0dGxlbWVudHMYAyADKAsyGC5ncmFwZXZpbmUudjEuU2V0dGxlbWVudBIuCghwcm9ncmVzcxgEIAMoCzIcLmdyYXBldmluZS52MS5Qcm9ncmVzc1JlcG9ydBIcChRyZXBvcnRfY2FuY2VsbGF0aW9ucxgFIAEoCCKMAQoMV29ya1Jlc3BvbnNlEh4KA2pvYhgBIAEoCzIRLmdyYXBldmluZS52MS5Kb2ISKQoHc2V0dGxlZBgCIAMoCzIYLmdyYXBldmluZS52MS5TZXR0bGVkSm9iEjEKDWNhbmNlbGxhdGlvbnMYAyADKAsyGi5ncmFwZXZpbmUudjEuQ2FuY2VsbGF0aW9uIk0KClNldHRsZWRKb2ISDwoHcmVjZWlwdBgBIAEoCRIuCgZyZXN1bHQYAiABKA4yHi5ncmFwZXZpbmUudjEuU2V0dGxlbWVudFJlc3VsdCJVChVSZXBvcnRQcm9ncmVzc1JlcXVlc3QSDQoFZ3JvdXAYASABKAkSLQoHcmVwb3J0cxgCIAMoCzIcLmdyYXBldmluZS52MS5Qcm9ncmVzc1JlcG9ydCIzCg5Qcm9ncmVzc1JlcG9ydBIPCgdyZWNlaXB0GAEgASgJEhAKCHByb2dyZXNzGAIgASgJIhgKFlJlcG9ydFByb2dyZXNzUmVzcG9uc2UiKgoNR2V0Sm9iUmVxdWVzdBINCgVncm91cBgBIAEoCRIKCgJpZBgCIAEoCSI2Cg5HZXRKb2JSZXNwb25zZRIkCgNqb2IYASABKAsyFy5ncmFwZXZpbmUudjEuSm9iU3RhdHVzIi4KEFdhdGNoSm9ic1JlcXVlc3QSDQoFZ3JvdXAYASABKAkSCwoDaWRzGAIgAygJIjkKEVdhdGNoSm9ic1Jlc3BvbnNlEiQKA2pvYhgBIAEoCzIXLmdyYXBldmluZS52MS5Kb2JTdGF0dXMiiQEKCUpvYlN0YXR1cxIKCgJpZBgBIAEoCRINCgVzdGF0ZRgCIAEoCRIQCghhdHRlbXB0cxgDIAEoDRILCgN3aHkYBCABKAkSEAoIdW50aWxfbXMYBSABKAQSDgoGcmVhc29uGAYgASgJEhAKCHByb2dyZXNzGAcgASgJEg4KBnJlc3VsdBgIIAEoCSItChBDYW5jZWxKb2JSZXF1ZXN0Eg0KBWdyb3VwGAEgASgJEgoKAmlkGAIgASgJIjkKEUNhbmNlbEpvYlJlc3BvbnNlEiQKA2pvYhgBIAEoCzIXLmdyYXBldmluZS52MS5Kb2JTdGF0dXMiTAobV2FpdEZvckNhbmNlbGxhdGlvbnNSZXF1ZXN0Eg0KBWdyb3VwGAEgASgJEg0KBWFmdGVyGAIgASgEEg8KB3dhaXRfbXMYAyABKA0iUQocV2FpdEZvckNhbmNlbGxhdGlvbnNSZXNwb25zZRIxCg1jYW5jZWxsYXRpb25zGAEgAygLMhouZ3JhcGV2aW5lLnYxLkNhbmNlbGxhdGlvbiIxCgxDYW5jZWxsYXRpb24SCgoCaWQYASABKAkSFQoNZmVuY2luZ190b2tlbhgCIAEoBCJFChZMaXN0RGVhZExldHRlcnNSZXF1ZXN0Eg0KBWdyb3VwGAEgASgJEg0KBWxpbWl0GAIgASgNEg0KBWFmdGVyGAMgASgJIlcKF0xpc3REZWFkTGV0dGVyc1Jlc3BvbnNlEi4KDGRlYWRfbGV0dGVycxgBIAMoCzIYLmdyYXBldmluZS52MS5EZWFkTGV0dGVyEgwKBG5leHQYAiABKAkiogEKCkRlYWRMZXR0ZXISCgoCaWQYASABKAkSEwoLb3JpZ2luYWxfaWQYAiABKAkSDQoFdG9waWMYAyABKAkSDgoGcmVhc29uGAQgASgJEhAKCGF0dGVtcHRzGAUgASgNEhEKCWZhaWxlZF9tcxgGIAEoBBILCgNrZXkYByABKAkSFAoMY29udGVudF90eXBlGAggASgJEgwKBGJvZHkYCSABKAkiNQoYUmVkcml2ZURlYWRMZXR0ZXJSZXF1ZXN0Eg0KBWdyb3VwGAEgASgJEgoKAmlkGAIgASgJIicKGVJlZHJpdmVEZWFkTGV0dGVyUmVzcG9uc2USCgoCaWQYASABKAkiNQoYRGlzY2FyZERlYWRMZXR0ZXJSZXF1ZXN0Eg0KBWdyb3VwGAEgASgJEgoKAmlkGAIgASgJIhsKGURpc2NhcmREZWFkTGV0dGVyUmVzcG9uc2UiPQoOSW5zcGVjdFJlcXVlc3QSDQoFZ3JvdXAYASABKAkSDQoFbGltaXQYAiABKA0SDQoFYWZ0ZXIYAyABKAkiqwMKD0luc3BlY3RSZXNwb25zZRIOCgZ0b3BpY3MYASADKAkSDwoHb3JkZXJlZBgCIAEoCBIUCgxtYXhfYXR0ZW1wdHMYAyABKA0SDQoFb3duZXIYBCABKAkSEQoJaW5fZmxpZ2h0GAUgASgNEjEKCXVuc2V0dGxlZBgGIAMoCzIeLmdyYXBldmluZS52MS5VbnNldHRsZWRNZXNzYWdlEgwKBG5leHQYByABKAkSFQoNbWF4X2luX2ZsaWdodBgIIAEoDRIOCgZwYXVzZWQYCSABKAgSDQoFZGVwdGgYCiABKAQSEQoJb2xkZXN0X21zGAsgASgEEhAKCHJldHJ5aW5nGAwgASgNEhQKDGRlYWRfbGV0dGVycxgNIAEoBBIkCgZmaWx0ZXIYDiABKAsyFC5ncmFwZXZpbmUudjEuRmlsdGVyEisKCnJhdGVfbGltaXQYDyABKAsyFy5ncmFwZXZpbmUudjEuUmF0ZUxpbWl0EhYKCW1heF9kZXB0aBgQIAEoDUgAiAEBEhQKDGtlZXBfcmVzdWx0cxgRIAEoCEIMCgpfbWF4X2RlcHRoIi8KDVJlcGxheVJlcXVlc3QSDQoFZ3JvdXAYASABKAkSDwoHZnJvbV9tcxgCIAEoBCIQCg5SZXBsYXlSZXNwb25zZSIxChFMaXN0R3JvdXBzUmVxdWVzdBINCgVsaW1pdBgBIAEoDRINCgVhZnRlchgCIAEoCSJHChJMaXN0R3JvdXBzUmVzcG9uc2USIwoGZ3JvdXBzGAEgAygLMhMuZ3JhcGV2aW5lLnYxLkdyb3VwEgwKBG5leHQYAiABKAkijgEKBUdyb3VwEgwKBG5hbWUYASABKAkSDgoGdG9waWNzGAIgAygJEg4KBnBhdXNlZBgDIAEoCBINCgVvd25lchgEIAEoCRINCgVkZXB0aBgFIAEoBBIRCglvbGRlc3RfbXMYBiABKAQSEAoIcmV0cnlpbmcYByABKA0SFAoMZGVhZF9sZXR0ZXJzGAggASgEIqEBChBVbnNldHRsZWRNZXNzYWdlEgoKAmlkGAEgASgJEg0KBXRvcGljGAIgASgJEgsKA2tleRgDIAEoCRIQCghhdHRlbXB0cxgEIAEoDRILCgN3aHkYBSABKAkSEAoIdW50aWxfbXMYBiABKAQSDgoGcmVhc29uGAcgASgJEg4KBmJlaGluZBgIIAEoCRIUCgxwdWJsaXNoZWRfbXMYCSABKAQqcAoHT3V0Y29tZRIXChNPVVRDT01FX1VOU1BFQ0lGSUVEEAASEAoMT1VUQ09NRV9ET05FEAESEQoNT1VUQ09NRV9SRVRSWRACEhIKDk9VVENPTUVfUkVKRUNUEAMSEwoPT1VUQ09NRV9SRUxFQVNFEAQqcAoQU2V0dGxlbWVudFJlc3VsdBIhCh1TRVRUTEVNRU5UX1JFU1VMVF9VTlNQRUNJRklFRBAAEh0KGVNFVFRMRU1FTlRfUkVTVUxUX1NFVFRMRUQQARIaChZTRVRUTEVNRU5UX1JFU1VMVF9MQVRFEAIy7goKBlF1ZXVlcxJDCgZEZWZpbmUSGy5ncmFwZXZpbmUudjEuRGVmaW5lUmVxdWVzdBocLmdyYXBldmluZS52MS5EZWZpbmVSZXNwb25zZRJDCgZSZW1vdmUSGy5ncmFwZXZpbmUudjEuUmVtb3ZlUmVxdWVzdBocLmdyYXBldmluZS52MS5SZW1vdmVSZXNwb25zZRJACgVMZWFzZRIaLmdyYXBldmluZS52MS5MZWFzZVJlcXVlc3QaGy5ncmFwZXZpbmUudjEuTGVhc2VSZXNwb25zZRJDCgZTZXR0bGUSGy5ncmFwZXZpbmUudjEuU2V0dGxlUmVxdWVzdBocLmdyYXBldmluZS52MS5TZXR0bGVSZXNwb25zZRJDCgZFeHRlbmQSGy5ncmFwZXZpbmUudjEuRXh0ZW5kUmVxdWVzdBocLmdyYXBldmluZS52MS5FeHRlbmRSZXNwb25zZRJBCgRXb3JrEhkuZ3JhcGV2aW5lLnYxLldvcmtSZXF1ZXN0GhouZ3JhcGV2aW5lLnYxLldvcmtSZXNwb25zZSgBMAESWwoOUmVwb3J0UHJvZ3Jlc3MSIy5ncmFwZXZpbmUudjEuUmVwb3J0UHJvZ3Jlc3NSZXF1ZXN0GiQuZ3JhcGV2aW5lLnYxLlJlcG9ydFByb2dyZXNzUmVzcG9uc2USSAoGR2V0Sm9iEhsuZ3JhcGV2aW5lLnYxLkdldEpvYlJlcXVlc3QaHC5ncmFwZXZpbmUudjEuR2V0Sm9iUmVzcG9uc2UiA5ACARJOCglXYXRjaEpvYnMSHi5ncmFwZXZpbmUudjEuV2F0Y2hKb2JzUmVxdWVzdBofLmdyYXBldmluZS52MS5XYXRjaEpvYnNSZXNwb25zZTABEkwKCUNhbmNlbEpvYhIeLmdyYXBldmluZS52MS5DYW5jZWxKb2JSZXF1ZXN0Gh8uZ3JhcGV2aW5lLnYxLkNhbmNlbEpvYlJlc3BvbnNlEm0KFFdhaXRGb3JDYW5jZWxsYXRpb25zEikuZ3JhcGV2aW5lLnYxLldhaXRGb3JDYW5jZWxsYXRpb25zUmVxdWVzdBoqLmdyYXBldmluZS52MS5XYWl0Rm9yQ2FuY2VsbGF0aW9uc1Jlc3BvbnNlEmMKD0xpc3REZWFkTGV0dGVycxIkLmdyYXBldmluZS52MS5MaXN0RGVhZExldHRlcnNSZXF1ZXN0GiUuZ3JhcGV2aW5lLnYxLkxpc3REZWFkTGV0dGVyc1Jlc3BvbnNlIgOQAgESZAoRUmVkcml2ZURlYWRMZXR0ZXISJi5ncmFwZXZpbmUudjEuUmVkcml2ZURlYWRMZXR0ZXJSZXF1ZXN0GicuZ3JhcGV2aW5lLnYxLlJlZHJpdmVEZWFkTGV0dGVyUmVzcG9uc2USZAoRRGlzY2FyZERlYWRMZXR0ZXISJi5ncmFwZXZpbmUudjEuRGlzY2FyZERlYWRMZXR0ZXJSZXF1ZXN0GicuZ3JhcGV2aW5lLnYxLkRpc2NhcmREZWFkTGV0dGVyUmVzcG9uc2USSwoHSW5zcGVjdBIcLmdyYXBldmluZS52MS5JbnNwZWN0UmVxdWVzdBodLmdyYXBldmluZS52MS5JbnNwZWN0UmVzcG9uc2UiA5ACARJDCgZSZXBsYXkSGy5ncmFwZXZpbmUudjEuUmVwbGF5UmVxdWVzdBocLmdyYXBldmluZS52MS5SZXBsYXlSZXNwb25zZRJUCgpMaXN0R3JvdXBzEh8uZ3JhcGV2aW5lLnYxLkxpc3RHcm91cHNSZXF1ZXN0GiAuZ3JhcGV2aW5lLnYxLkxpc3RHcm91cHNSZXNwb25zZSIDkAIBYgZwcm90bzM", [file_grapevine_v1_messages]);
 
 /**
  * @generated from message grapevine.v1.DefineRequest
@@ -339,6 +339,13 @@ export type Settlement = Message<"grapevine.v1.Settlement"> & {
   delayMs?: number | undefined;
 
   /**
+   * With `OUTCOME_RETRY`: the job has not failed and only has to wait, so this attempt does not count.
+   *
+   * @generated from field: bool postpone = 5;
+   */
+  postpone: boolean;
+
+  /**
    * What a job that is done returns: JSON of at most 64 KiB. Anything else rejects the job. Send it only for jobs with `keeps_result`.
    *
    * @generated from field: string result = 10;
@@ -446,6 +453,13 @@ export type WorkRequest = Message<"grapevine.v1.WorkRequest"> & {
    * @generated from field: repeated grapevine.v1.ProgressReport progress = 4;
    */
   progress: ProgressReport[];
+
+  /**
+   * In the first request: whether responses include `cancellations`.
+   *
+   * @generated from field: bool report_cancellations = 5;
+   */
+  reportCancellations: boolean;
 };
 
 /**
@@ -456,7 +470,7 @@ export const WorkRequestSchema: GenMessage<WorkRequest> = /*@__PURE__*/
   messageDesc(file_grapevine_v1_queues, 13);
 
 /**
- * Neither a job nor a settlement: a heartbeat. The first response is one.
+ * An empty one is a heartbeat. The first response is one.
  *
  * @generated from message grapevine.v1.WorkResponse
  */
@@ -470,6 +484,13 @@ export type WorkResponse = Message<"grapevine.v1.WorkResponse"> & {
    * @generated from field: repeated grapevine.v1.SettledJob settled = 2;
    */
   settled: SettledJob[];
+
+  /**
+   * They can also be about the jobs of other workers.
+   *
+   * @generated from field: repeated grapevine.v1.Cancellation cancellations = 3;
+   */
+  cancellations: Cancellation[];
 };
 
 /**
@@ -715,6 +736,323 @@ export const JobStatusSchema: GenMessage<JobStatus> = /*@__PURE__*/
   messageDesc(file_grapevine_v1_queues, 23);
 
 /**
+ * @generated from message grapevine.v1.CancelJobRequest
+ */
+export type CancelJobRequest = Message<"grapevine.v1.CancelJobRequest"> & {
+  /**
+   * @generated from field: string group = 1;
+   */
+  group: string;
+
+  /**
+   * The id of the message.
+   *
+   * @generated from field: string id = 2;
+   */
+  id: string;
+};
+
+/**
+ * Describes the message grapevine.v1.CancelJobRequest.
+ * Use `create(CancelJobRequestSchema)` to create a new message.
+ */
+export const CancelJobRequestSchema: GenMessage<CancelJobRequest> = /*@__PURE__*/
+  messageDesc(file_grapevine_v1_queues, 24);
+
+/**
+ * @generated from message grapevine.v1.CancelJobResponse
+ */
+export type CancelJobResponse = Message<"grapevine.v1.CancelJobResponse"> & {
+  /**
+   * @generated from field: grapevine.v1.JobStatus job = 1;
+   */
+  job?: JobStatus | undefined;
+};
+
+/**
+ * Describes the message grapevine.v1.CancelJobResponse.
+ * Use `create(CancelJobResponseSchema)` to create a new message.
+ */
+export const CancelJobResponseSchema: GenMessage<CancelJobResponse> = /*@__PURE__*/
+  messageDesc(file_grapevine_v1_queues, 25);
+
+/**
+ * @generated from message grapevine.v1.WaitForCancellationsRequest
+ */
+export type WaitForCancellationsRequest = Message<"grapevine.v1.WaitForCancellationsRequest"> & {
+  /**
+   * @generated from field: string group = 1;
+   */
+  group: string;
+
+  /**
+   * The `fencing_token` of the last cancellation that was received. Default: those of the last seconds are returned.
+   *
+   * @generated from field: uint64 after = 2;
+   */
+  after: bigint;
+
+  /**
+   * How long to wait for the first one, in milliseconds: at most 25,000. Default: not at all.
+   *
+   * @generated from field: uint32 wait_ms = 3;
+   */
+  waitMs: number;
+};
+
+/**
+ * Describes the message grapevine.v1.WaitForCancellationsRequest.
+ * Use `create(WaitForCancellationsRequestSchema)` to create a new message.
+ */
+export const WaitForCancellationsRequestSchema: GenMessage<WaitForCancellationsRequest> = /*@__PURE__*/
+  messageDesc(file_grapevine_v1_queues, 26);
+
+/**
+ * @generated from message grapevine.v1.WaitForCancellationsResponse
+ */
+export type WaitForCancellationsResponse = Message<"grapevine.v1.WaitForCancellationsResponse"> & {
+  /**
+   * Oldest first; empty if there was none in time.
+   *
+   * @generated from field: repeated grapevine.v1.Cancellation cancellations = 1;
+   */
+  cancellations: Cancellation[];
+};
+
+/**
+ * Describes the message grapevine.v1.WaitForCancellationsResponse.
+ * Use `create(WaitForCancellationsResponseSchema)` to create a new message.
+ */
+export const WaitForCancellationsResponseSchema: GenMessage<WaitForCancellationsResponse> = /*@__PURE__*/
+  messageDesc(file_grapevine_v1_queues, 27);
+
+/**
+ * A worker that has this job with a lower fencing token should stop, and then settle it in any way: that frees its key.
+ *
+ * @generated from message grapevine.v1.Cancellation
+ */
+export type Cancellation = Message<"grapevine.v1.Cancellation"> & {
+  /**
+   * The id of the message.
+   *
+   * @generated from field: string id = 1;
+   */
+  id: string;
+
+  /**
+   * @generated from field: uint64 fencing_token = 2;
+   */
+  fencingToken: bigint;
+};
+
+/**
+ * Describes the message grapevine.v1.Cancellation.
+ * Use `create(CancellationSchema)` to create a new message.
+ */
+export const CancellationSchema: GenMessage<Cancellation> = /*@__PURE__*/
+  messageDesc(file_grapevine_v1_queues, 28);
+
+/**
+ * @generated from message grapevine.v1.ListDeadLettersRequest
+ */
+export type ListDeadLettersRequest = Message<"grapevine.v1.ListDeadLettersRequest"> & {
+  /**
+   * @generated from field: string group = 1;
+   */
+  group: string;
+
+  /**
+   * 1 to 100. Default: 20.
+   *
+   * @generated from field: uint32 limit = 2;
+   */
+  limit: number;
+
+  /**
+   * `next` of the previous page.
+   *
+   * @generated from field: string after = 3;
+   */
+  after: string;
+};
+
+/**
+ * Describes the message grapevine.v1.ListDeadLettersRequest.
+ * Use `create(ListDeadLettersRequestSchema)` to create a new message.
+ */
+export const ListDeadLettersRequestSchema: GenMessage<ListDeadLettersRequest> = /*@__PURE__*/
+  messageDesc(file_grapevine_v1_queues, 29);
+
+/**
+ * @generated from message grapevine.v1.ListDeadLettersResponse
+ */
+export type ListDeadLettersResponse = Message<"grapevine.v1.ListDeadLettersResponse"> & {
+  /**
+   * @generated from field: repeated grapevine.v1.DeadLetter dead_letters = 1;
+   */
+  deadLetters: DeadLetter[];
+
+  /**
+   * Pass it as `after` to get the next page; empty at the end.
+   *
+   * @generated from field: string next = 2;
+   */
+  next: string;
+};
+
+/**
+ * Describes the message grapevine.v1.ListDeadLettersResponse.
+ * Use `create(ListDeadLettersResponseSchema)` to create a new message.
+ */
+export const ListDeadLettersResponseSchema: GenMessage<ListDeadLettersResponse> = /*@__PURE__*/
+  messageDesc(file_grapevine_v1_queues, 30);
+
+/**
+ * A copy of a message that failed for good, in the topic `GROUP.dead`.
+ *
+ * @generated from message grapevine.v1.DeadLetter
+ */
+export type DeadLetter = Message<"grapevine.v1.DeadLetter"> & {
+  /**
+   * @generated from field: string id = 1;
+   */
+  id: string;
+
+  /**
+   * Id and topic of the message that failed.
+   *
+   * @generated from field: string original_id = 2;
+   */
+  originalId: string;
+
+  /**
+   * @generated from field: string topic = 3;
+   */
+  topic: string;
+
+  /**
+   * Why the last attempt failed.
+   *
+   * @generated from field: string reason = 4;
+   */
+  reason: string;
+
+  /**
+   * @generated from field: uint32 attempts = 5;
+   */
+  attempts: number;
+
+  /**
+   * In milliseconds since 1970.
+   *
+   * @generated from field: uint64 failed_ms = 6;
+   */
+  failedMs: bigint;
+
+  /**
+   * @generated from field: string key = 7;
+   */
+  key: string;
+
+  /**
+   * @generated from field: string content_type = 8;
+   */
+  contentType: string;
+
+  /**
+   * @generated from field: string body = 9;
+   */
+  body: string;
+};
+
+/**
+ * Describes the message grapevine.v1.DeadLetter.
+ * Use `create(DeadLetterSchema)` to create a new message.
+ */
+export const DeadLetterSchema: GenMessage<DeadLetter> = /*@__PURE__*/
+  messageDesc(file_grapevine_v1_queues, 31);
+
+/**
+ * @generated from message grapevine.v1.RedriveDeadLetterRequest
+ */
+export type RedriveDeadLetterRequest = Message<"grapevine.v1.RedriveDeadLetterRequest"> & {
+  /**
+   * @generated from field: string group = 1;
+   */
+  group: string;
+
+  /**
+   * The id of the dead letter.
+   *
+   * @generated from field: string id = 2;
+   */
+  id: string;
+};
+
+/**
+ * Describes the message grapevine.v1.RedriveDeadLetterRequest.
+ * Use `create(RedriveDeadLetterRequestSchema)` to create a new message.
+ */
+export const RedriveDeadLetterRequestSchema: GenMessage<RedriveDeadLetterRequest> = /*@__PURE__*/
+  messageDesc(file_grapevine_v1_queues, 32);
+
+/**
+ * @generated from message grapevine.v1.RedriveDeadLetterResponse
+ */
+export type RedriveDeadLetterResponse = Message<"grapevine.v1.RedriveDeadLetterResponse"> & {
+  /**
+   * The id of the new job.
+   *
+   * @generated from field: string id = 1;
+   */
+  id: string;
+};
+
+/**
+ * Describes the message grapevine.v1.RedriveDeadLetterResponse.
+ * Use `create(RedriveDeadLetterResponseSchema)` to create a new message.
+ */
+export const RedriveDeadLetterResponseSchema: GenMessage<RedriveDeadLetterResponse> = /*@__PURE__*/
+  messageDesc(file_grapevine_v1_queues, 33);
+
+/**
+ * @generated from message grapevine.v1.DiscardDeadLetterRequest
+ */
+export type DiscardDeadLetterRequest = Message<"grapevine.v1.DiscardDeadLetterRequest"> & {
+  /**
+   * @generated from field: string group = 1;
+   */
+  group: string;
+
+  /**
+   * The id of the dead letter.
+   *
+   * @generated from field: string id = 2;
+   */
+  id: string;
+};
+
+/**
+ * Describes the message grapevine.v1.DiscardDeadLetterRequest.
+ * Use `create(DiscardDeadLetterRequestSchema)` to create a new message.
+ */
+export const DiscardDeadLetterRequestSchema: GenMessage<DiscardDeadLetterRequest> = /*@__PURE__*/
+  messageDesc(file_grapevine_v1_queues, 34);
+
+/**
+ * @generated from message grapevine.v1.DiscardDeadLetterResponse
+ */
+export type DiscardDeadLetterResponse = Message<"grapevine.v1.DiscardDeadLetterResponse"> & {
+};
+
+/**
+ * Describes the message grapevine.v1.DiscardDeadLetterResponse.
+ * Use `create(DiscardDeadLetterResponseSchema)` to create a new message.
+ */
+export const DiscardDeadLetterResponseSchema: GenMessage<DiscardDeadLetterResponse> = /*@__PURE__*/
+  messageDesc(file_grapevine_v1_queues, 35);
+
+/**
  * @generated from message grapevine.v1.InspectRequest
  */
 export type InspectRequest = Message<"grapevine.v1.InspectRequest"> & {
@@ -743,7 +1081,7 @@ export type InspectRequest = Message<"grapevine.v1.InspectRequest"> & {
  * Use `create(InspectRequestSchema)` to create a new message.
  */
 export const InspectRequestSchema: GenMessage<InspectRequest> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 24);
+  messageDesc(file_grapevine_v1_queues, 36);
 
 /**
  * @generated from message grapevine.v1.InspectResponse
@@ -860,7 +1198,7 @@ export type InspectResponse = Message<"grapevine.v1.InspectResponse"> & {
  * Use `create(InspectResponseSchema)` to create a new message.
  */
 export const InspectResponseSchema: GenMessage<InspectResponse> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 25);
+  messageDesc(file_grapevine_v1_queues, 37);
 
 /**
  * @generated from message grapevine.v1.ReplayRequest
@@ -884,7 +1222,7 @@ export type ReplayRequest = Message<"grapevine.v1.ReplayRequest"> & {
  * Use `create(ReplayRequestSchema)` to create a new message.
  */
 export const ReplayRequestSchema: GenMessage<ReplayRequest> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 26);
+  messageDesc(file_grapevine_v1_queues, 38);
 
 /**
  * @generated from message grapevine.v1.ReplayResponse
@@ -897,7 +1235,7 @@ export type ReplayResponse = Message<"grapevine.v1.ReplayResponse"> & {
  * Use `create(ReplayResponseSchema)` to create a new message.
  */
 export const ReplayResponseSchema: GenMessage<ReplayResponse> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 27);
+  messageDesc(file_grapevine_v1_queues, 39);
 
 /**
  * @generated from message grapevine.v1.ListGroupsRequest
@@ -923,7 +1261,7 @@ export type ListGroupsRequest = Message<"grapevine.v1.ListGroupsRequest"> & {
  * Use `create(ListGroupsRequestSchema)` to create a new message.
  */
 export const ListGroupsRequestSchema: GenMessage<ListGroupsRequest> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 28);
+  messageDesc(file_grapevine_v1_queues, 40);
 
 /**
  * @generated from message grapevine.v1.ListGroupsResponse
@@ -947,7 +1285,7 @@ export type ListGroupsResponse = Message<"grapevine.v1.ListGroupsResponse"> & {
  * Use `create(ListGroupsResponseSchema)` to create a new message.
  */
 export const ListGroupsResponseSchema: GenMessage<ListGroupsResponse> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 29);
+  messageDesc(file_grapevine_v1_queues, 41);
 
 /**
  * @generated from message grapevine.v1.Group
@@ -1009,7 +1347,7 @@ export type Group = Message<"grapevine.v1.Group"> & {
  * Use `create(GroupSchema)` to create a new message.
  */
 export const GroupSchema: GenMessage<Group> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 30);
+  messageDesc(file_grapevine_v1_queues, 42);
 
 /**
  * @generated from message grapevine.v1.UnsettledMessage
@@ -1080,7 +1418,7 @@ export type UnsettledMessage = Message<"grapevine.v1.UnsettledMessage"> & {
  * Use `create(UnsettledMessageSchema)` to create a new message.
  */
 export const UnsettledMessageSchema: GenMessage<UnsettledMessage> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 31);
+  messageDesc(file_grapevine_v1_queues, 43);
 
 /**
  * What became of a job.
@@ -1174,7 +1512,7 @@ export const SettlementResultSchema: GenEnum<SettlementResult> = /*@__PURE__*/
  * Distributes messages to workers. A group delivers each message of its topics to one worker at a time, until the message is settled. A group that is
  * not defined reads the topic with its own name: publish to `invoices`, then work on the group `invoices`.
  *
- * Every method but `GetJob` and `WatchJobs` requires the scope `queues:work` for the group, and `messages:read` for its topics. While a node that delivered a group has failed, calls
+ * Every method but `GetJob`, `WatchJobs` and `CancelJob` requires the scope `queues:work` for the group, and `messages:read` for its topics. While a node that delivered a group has failed, calls
  * wait for the next one, usually for less than five seconds.
  *
  * @generated from service grapevine.v1.Queues
@@ -1271,6 +1609,58 @@ export const Queues: GenService<{
     methodKind: "server_streaming";
     input: typeof WatchJobsRequestSchema;
     output: typeof WatchJobsResponseSchema;
+  },
+  /**
+   * Cancels a job, and returns its final state. A job that waits never runs, and the worker of one that runs is told to stop. One that has ended stays as it
+   * is. For callers that may work on the group, and for the author of the job if the group has the name of its topic.
+   *
+   * @generated from rpc grapevine.v1.Queues.CancelJob
+   */
+  cancelJob: {
+    methodKind: "unary";
+    input: typeof CancelJobRequestSchema;
+    output: typeof CancelJobResponseSchema;
+  },
+  /**
+   * Returns cancellations of jobs that workers may have, as soon as there are any. Workers that do not ask learn of theirs from `Extend`.
+   *
+   * @generated from rpc grapevine.v1.Queues.WaitForCancellations
+   */
+  waitForCancellations: {
+    methodKind: "unary";
+    input: typeof WaitForCancellationsRequestSchema;
+    output: typeof WaitForCancellationsResponseSchema;
+  },
+  /**
+   * Returns the messages that failed for good and were not repeated or discarded since, oldest first. The methods for dead letters require the scopes for
+   * `GROUP.dead`.
+   *
+   * @generated from rpc grapevine.v1.Queues.ListDeadLetters
+   */
+  listDeadLetters: {
+    methodKind: "unary";
+    input: typeof ListDeadLettersRequestSchema;
+    output: typeof ListDeadLettersResponseSchema;
+  },
+  /**
+   * Publishes one dead letter to its topic once more, for this group only. If that is refused, the letter stays. Also requires `messages:write`.
+   *
+   * @generated from rpc grapevine.v1.Queues.RedriveDeadLetter
+   */
+  redriveDeadLetter: {
+    methodKind: "unary";
+    input: typeof RedriveDeadLetterRequestSchema;
+    output: typeof RedriveDeadLetterResponseSchema;
+  },
+  /**
+   * Takes a dead letter off the list without repeating it. Its message stays until it is erased.
+   *
+   * @generated from rpc grapevine.v1.Queues.DiscardDeadLetter
+   */
+  discardDeadLetter: {
+    methodKind: "unary";
+    input: typeof DiscardDeadLetterRequestSchema;
+    output: typeof DiscardDeadLetterResponseSchema;
   },
   /**
    * Returns the state of a group, and why its messages are waiting.

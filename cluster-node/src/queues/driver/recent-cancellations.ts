@@ -1,0 +1,38 @@
+import { EventEmitter, once } from 'node:events';
+import type { Cancellation } from '@grapevine/shared/contracts/job-control-api.ts';
+import { limits } from '@grapevine/shared/contracts/limits.ts';
+import { LRUCache } from 'lru-cache';
+
+/** Groups whose cancellations are kept. The workers of others notice theirs when they extend their leases. */
+const maxGroups = 1_000;
+/** Workers begin to ask within a second, and reconnect within some more, in milliseconds. */
+const keepMs = 30_000;
+
+/** The last cancellations of jobs that workers may have, for the workers that wait for them. */
+export class RecentCancellations {
+  readonly #byGroup = new LRUCache<string, readonly Cancellation[]>({ max: maxGroups, ttl: keepMs });
+  readonly #added = new EventEmitter().setMaxListeners(0);
+
+  /** Call this in the order of the tokens. */
+  add(group: string, cancellation: Cancellation): void {
+    this.#byGroup.set(group, [...(this.#byGroup.get(group) ?? []), cancellation].slice(-limits.inFlight));
+    this.#added.emit(eventOf(group));
+  }
+
+  /** Returns those with a higher token than `after`. If there are none, waits for one for `waitMs`, or until a signal is aborted. */
+  async after(group: string, after: bigint, waitMs: number, signals: readonly AbortSignal[]): Promise<Cancellation[]> {
+    const find = () => (this.#byGroup.get(group) ?? []).filter(({ fencingToken }) => BigInt(fencingToken) > after);
+    if (find().length > 0) return find();
+    const timeout = new AbortController();
+    const timer = setTimeout(() => timeout.abort(), waitMs);
+    const signal = AbortSignal.any([timeout.signal, ...signals]);
+    await once(this.#added, eventOf(group), { signal }).catch(() => undefined);
+    clearTimeout(timer);
+    return find();
+  }
+}
+
+/** The event `error` has a meaning of its own, and a group can have this name. */
+function eventOf(group: string): string {
+  return `group ${group}`;
+}
