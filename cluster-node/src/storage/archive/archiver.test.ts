@@ -29,7 +29,7 @@ async function openNode({ archive = new MemoryArchive(), work = noWork, usedByte
   const own = new OriginLog('own');
   const reader = new ArchiveReader({ archive, data: log.flushed, hash: nodeTreeHash });
   log.restoreWith((segment) => reader.segment(segment));
-  const archiver = new Archiver({
+  const parts = {
     archive,
     store: log,
     usedBytes,
@@ -41,11 +41,12 @@ async function openNode({ archive = new MemoryArchive(), work = noWork, usedByte
     logger: createLogger({ name: 'test', level: 'silent' }),
     onDamage: (damage) => assert.fail(damage),
     onErased: () => reader.clear(),
-  });
+  };
+  const archiver = new Archiver(parts);
   const run = async () => {
     while (await archiver.step());
   };
-  return { clock, log, disk, own, reader, archiver, archive, run };
+  return { clock, log, disk, own, reader, archiver, archive, run, parts };
 }
 
 const page = (log) => log.views.page({ topic: 'news', limit: 1_000, direction: 'forward' }).items;
@@ -151,6 +152,22 @@ describe('archiving', () => {
     clock.advance(5_000);
     await run();
     assert.equal(archive.objects.size, 1);
+  });
+
+  test('changes nothing in a read-only archive, and erases from its copy afterwards', async () => {
+    const { log, own, archive, run, clock, parts } = await openNode();
+    await fill({ log, own });
+    await run();
+    const before = new Map(archive.objects);
+    await log.commit([own.segment(messagesFrom(own.size, 256))]);
+    await log.maintain((batch, indexes) =>
+      new Slice(batch, indexes, nodeTreeHash).erase(segmentAt(batch, own.id, 150), [150]),
+    );
+    assert.equal(await new Archiver({ ...parts, isReadOnly: true }).step(), false);
+    assert.deepEqual(archive.objects, before);
+    clock.advance(5_000);
+    await run();
+    assert.ok(archive.objects.values().every(({ bytes }) => !Buffer.from(bytes).includes('150 150 150')));
   });
 
   test('keeps the bodies that a work queue needs, those of new blocks, and those that the archive does not store', async () => {

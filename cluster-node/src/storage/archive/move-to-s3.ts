@@ -27,7 +27,7 @@ export interface Move {
   readonly onProgress: (report: MoveReport) => void;
 }
 
-/** A move is stopped by ending its process. */
+/** A move is stopped by ending its process (`move-archive-main.ts`). */
 const never = new AbortController().signal;
 
 /** Copies what differs. Rejects with the errors of `checkBucket`, and if NATS cannot list its objects. */
