@@ -26,12 +26,13 @@ export function checkDeadFiles(tree: SourceTree): string[] {
 }
 
 /**
- * Whether the file is a program that is started instead of imported: from a script in package.json, by its path in
- * another file, or by hand.
+ * Whether the file is a program that is started instead of imported: from a script in package.json, as a program of the
+ * package, by its path in another file, or by hand.
  */
 function isStarted(path: string, tree: SourceTree): boolean {
   const name = path.split('/').at(-1) ?? path;
-  if (/^main\.tsx?$|^(bridge|webhooks)-main\.ts$/.test(name)) return true;
+  if (/^main\.tsx?$/.test(name)) return true;
+  if (tree.get('bin/package/program-entries.ts')?.text.includes(`'${path.replace(/\.ts$/, '')}'`)) return true;
   return [...tree.values()].some((other) => {
     const imports = other.imports.filter(({ specifier }) => specifier.endsWith(`/${name}`)).length;
     return other.path !== path && other.text.split(`/${name}`).length - 1 > imports;
