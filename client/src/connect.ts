@@ -20,7 +20,10 @@ import { Outbox, type OutboxOptions, type RefusedMessage } from './publishing/ou
 import { Publisher } from './publishing/publisher.ts';
 import { type Copies, type Published, publishDrafts } from './publishing/publishing.ts';
 import type { Job } from './queues/job.ts';
-import { type GroupReport, type GroupSettings, Queue, type WorkOptions } from './queues/queue.ts';
+import type { JobHandle, JobWaitOptions } from './queues/job-handle.ts';
+import type { JobStatus } from './queues/job-status.ts';
+import { JobWatcher } from './queues/job-watcher.ts';
+import { type AddOptions, type GroupReport, type GroupSettings, Queue, type WorkOptions } from './queues/queue.ts';
 import { readMessage } from './reading/by-id.ts';
 import { requiring } from './reading/consistency.ts';
 import { type CountOptions, type MessageCount, readCount } from './reading/counts.ts';
@@ -53,12 +56,14 @@ export { type ErrorCode, GrapevineError } from './client-error.ts';
 export type { MessageFilter } from './message-filter.ts';
 export type { OutboxStorage } from './publishing/outbox-storage.ts';
 export { JobCancelled, JobPostponed, JobRejected, JobTimedOut, RetryLater } from './queues/job.ts';
+export { JobFailed } from './queues/job-status.ts';
 export type { Topics } from './reading/selection.ts';
 export { topicSegment } from './topic-segment.ts';
 export type { TokenSource } from './transport/credentials.ts';
 export type { User } from './transport/user.ts';
 export { userKey } from './user-key.ts';
 export type {
+  AddOptions,
   Audit,
   AuditNode,
   CountOptions,
@@ -66,6 +71,9 @@ export type {
   GroupReport,
   GroupSettings,
   Job,
+  JobHandle,
+  JobStatus,
+  JobWaitOptions,
   LiveMessage,
   LogHead,
   Member,
@@ -136,6 +144,7 @@ export class Grapevine {
   readonly #subscriptions: Subscriptions;
   readonly #publisher: Publisher;
   readonly #reads: OwnReads;
+  readonly #jobs: JobWatcher;
   readonly #outboxes: Outbox[] = [];
   readonly #closing = new AbortController();
 
@@ -145,6 +154,7 @@ export class Grapevine {
     this.#streams = new Streams(this.#api, options.WebSocket);
     this.#subscriptions = new Subscriptions(this.#api, this.#streams);
     this.#publisher = new Publisher(this.#api, this.#subscriptions);
+    this.#jobs = new JobWatcher(this.#transports, this.#closing.signal);
   }
 
   /** Who is signed in at the gateway, and how to sign in and out. Only a client without a token has a session. */
@@ -306,7 +316,8 @@ export class Grapevine {
    * to `invoices` and work on `queue('invoices')`.
    */
   queue(group: string): Queue {
-    return new Queue(this.#api, group, this.#closing.signal);
+    const parts = { api: this.#api, watcher: this.#jobs, publish: this.publish.bind(this) };
+    return new Queue(parts, group, this.#closing.signal);
   }
 
   /**

@@ -7,6 +7,7 @@ import { readFileSync } from 'node:fs';
 import { describe, it } from 'node:test';
 import { decodeRecord, encodeRecord } from '@grapevine/cluster-node/queues/core/record-bytes.ts';
 import { noReplay, type QueueRecord } from '@grapevine/cluster-node/queues/core/records.ts';
+import { decodeResult, encodeResult } from '@grapevine/cluster-node/queues/core/result-bytes.ts';
 
 const a = 'aa'.repeat(16);
 const b = 'bb'.repeat(16);
@@ -82,4 +83,13 @@ describe('the records of work queues', () => {
       ranges,
     );
   });
+});
+
+it('the result of a job has the bytes that earlier nodes wrote', () => {
+  const job = { origin: a, seq: 7 };
+  const ending = { state: 'dead', attempts: 3, reason: 'no', value: '[1]' } as const;
+  const result = { kind: 'result', group: 'g', ...job, token: { epoch: 2, counter: 5 }, ...ending } as const;
+  const hex = 'ff01016700000000000200000000000501000300026e6f5b315d';
+  assert.equal(encodeResult(result).toHex(), hex);
+  assert.deepEqual(decodeResult(job, Uint8Array.fromHex(hex)), result);
 });

@@ -117,7 +117,7 @@ test('the document describes the errors for invalid requests', async () => {
     }
     if (path.includes('{id}')) {
       for (const unknown of ['f'.repeat(64), 'x']) {
-        const response = await mobile.call(path.replace('{id}', unknown), init);
+        const response = await mobile.call(path.replace('{group}', 'jobs').replace('{id}', unknown), init);
         assert.equal(response.status, 404);
         await checkResponse(operation, response);
       }

@@ -77,7 +77,7 @@ export const jobEndpoints = [
 ];
 
 export function jobIdOf({ params }: BffRequest): string {
-  return parseInput(hashSchema, params['id'], 'id');
+  return parseInput(hashSchema, params['id'], 'id', 'NOT_FOUND');
 }
 
 export function jobView({ atMs, ...status }: KnownJobStatus) {

@@ -21,6 +21,11 @@ export interface Job<Body = unknown> extends Message<Body> {
    * example because it had no connection for as long as a lease lasts.
    */
   readonly signal: AbortSignal;
+  /**
+   * Shows the readers of the job how far it is: any value with at most 1 KiB of JSON, or it throws. Frequent calls are cheap, because only the latest
+   * value is sent. It is not stored, and a failure to send it is ignored.
+   */
+  readonly progress: (value: unknown) => Promise<void>;
 }
 
 /** Throw it in a job that no further attempt can complete. The message moves to the dead-letter topic, `GROUP.dead`. */

@@ -1,9 +1,23 @@
+import type { PublishOptions } from '../message.ts';
 import type { MessageFilter } from '../message-filter.ts';
+import type { Copies, Published } from '../publishing/publishing.ts';
 import type { Api } from '../transport/api.ts';
 import { whenAborted } from '../transport/when-aborted.ts';
 import type { Job } from './job.ts';
+import { JobHandle, type JobParts } from './job-handle.ts';
 import { callQueues } from './queue-call.ts';
 import { maxConcurrency, Worker } from './worker.ts';
+
+/** The options of `publish`. A repeated job has no result. */
+export interface AddOptions extends Omit<PublishOptions, 'cron' | 'timezone'>, Copies {
+  /** One of the topics of the group. Default: the one with its name. */
+  readonly topic?: string;
+  readonly signal?: AbortSignal;
+}
+
+export interface QueueParts extends JobParts {
+  readonly publish: (topic: string, body: unknown, options: Omit<AddOptions, 'topic'>) => Promise<Published>;
+}
 
 export interface WorkOptions {
   /** Jobs at the same time: 1 when absent, at most 100. */
@@ -90,14 +104,34 @@ const maxJobMs = 43_200_000;
 
 /** The work queue of a group. */
 export class Queue {
+  readonly #parts: QueueParts;
   readonly #api: Api;
   readonly #group: string;
   readonly #closed: AbortSignal;
 
-  constructor(api: Api, group: string, closed: AbortSignal) {
-    this.#api = api;
+  constructor(parts: QueueParts, group: string, closed: AbortSignal) {
+    this.#parts = parts;
+    this.#api = parts.api;
     this.#group = group;
     this.#closed = closed;
+  }
+
+  /** Publishes a job that keeps its result. It needs only a scope to publish, and retries and throws like `publish`. */
+  async add<Result = unknown, Progress = unknown>(
+    body: unknown,
+    { topic = this.#group, ...options }: AddOptions = {},
+  ): Promise<JobHandle<Result, Progress>> {
+    if ((options as PublishOptions).cron !== undefined) {
+      throw new TypeError('A repeated job never ends, and has no result. Use publish() for it.');
+    }
+    const headers = { ...options.headers, 'keep-result': 'true' };
+    const { id } = await this.#parts.publish(topic, body, { ...options, headers });
+    return new JobHandle(this.#parts, this.#group, id, true);
+  }
+
+  /** Returns the job with the id of a message, without a request. */
+  job<Result = unknown, Progress = unknown>(id: string): JobHandle<Result, Progress> {
+    return new JobHandle(this.#parts, this.#group, id, false);
   }
 
   /** Changes how the group works. Topics, filter and order cannot change once it has delivered messages. */
@@ -149,7 +183,7 @@ export class Queue {
   }
 
   /**
-   * Calls `handle` with one job after another. A job is done when it returns, and is repeated later if it throws; `JobRejected` gives it
+   * Calls `handle` with one job after another. A job is done when it returns, with that value as its result, and is repeated later if it throws; `JobRejected` gives it
    * up. A job may take hours, and is never delivered again once it is settled, but can be repeated if this process dies. Returns after
    * `signal` or `close()`; throws `GrapevineError` for errors that retries cannot solve, such as `FORBIDDEN`.
    */

@@ -7,6 +7,8 @@ export interface Settlement {
   readonly outcome: 'OUTCOME_DONE' | 'OUTCOME_RETRY' | 'OUTCOME_REJECT' | 'OUTCOME_RELEASE';
   readonly reason?: string;
   readonly delayMs?: number;
+  /** JSON. */
+  readonly result?: string | undefined;
   /** The retry uses no attempt. */
   readonly postpone?: true;
 }
@@ -26,6 +28,8 @@ export interface Settler {
 const settleForMs = 60_000;
 /** Longest wait of settlements for more, in milliseconds. Their jobs are delivered again if the worker crashes meanwhile. */
 const maxGatherMs = 50;
+/** Characters of results in one call. With three bytes each, they stay below the gateway's default limit for a request. */
+const maxResultCharacters = 256 * 1024;
 
 /**
  * Sends the settlements of a worker, one call at a time. Those that are made meanwhile share the next call. A call costs a signature, and a flush on
@@ -58,7 +62,7 @@ export class Settlements {
   async #sendAll(): Promise<void> {
     await this.#worker.others();
     while (this.#unsent.length > 0) {
-      const settlements = this.#unsent.splice(0, jobsPerCall);
+      const settlements = this.#unsent.splice(0, callSize(this.#unsent));
       const startMs = Date.now();
       await this.#send(settlements);
       const gathers = this.#worker.isAhead() && this.#unsent.length < jobsPerCall / 2;
@@ -88,4 +92,14 @@ export class Settlements {
 
 function isInvalid(error: unknown): boolean {
   return error instanceof GrapevineError && (error.code === 'INVALID_ARGUMENT' || error.code === 'BAD_REQUEST');
+}
+
+/** Returns how many settlements, from the first, fit into one call. */
+function callSize(unsent: readonly Settlement[]): number {
+  let characters = 0;
+  const end = unsent.findIndex(({ result = '' }, i) => {
+    characters += result.length;
+    return i === jobsPerCall || characters > maxResultCharacters;
+  });
+  return end === -1 ? unsent.length : end;
 }

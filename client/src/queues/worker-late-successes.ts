@@ -1,4 +1,5 @@
 import type { Job } from './job.ts';
+import type { Settlement } from './settlements.ts';
 
 /** As many as a worker can run at once. If another worker gets such a job, it is never taken from here. */
 const most = 100;
@@ -9,20 +10,20 @@ const most = 100;
  */
 export class LateSuccesses {
   /** The attempt that succeeded, by run. */
-  readonly #attempts = new Map<string, number>();
+  readonly #attempts = new Map<string, { readonly attempt: number; readonly settlement: Settlement }>();
 
-  add(job: Job): void {
-    this.#attempts.set(runOf(job), job.attempt);
+  add(job: Job, settlement: Settlement): void {
+    this.#attempts.set(runOf(job), { attempt: job.attempt, settlement });
     const [oldest] = this.#attempts.keys();
     if (this.#attempts.size > most && oldest !== undefined) this.#attempts.delete(oldest);
   }
 
-  /** Whether the attempt before this one has succeeded here. A replay begins with the first attempt again. */
-  take(job: Job): boolean {
-    if (this.#attempts.size === 0) return false;
-    const attempt = this.#attempts.get(runOf(job));
+  /** Returns the settlement of the attempt before this one, with its result, if that has succeeded here. A replay begins with the first attempt again. */
+  take(job: Job): Settlement | undefined {
+    if (this.#attempts.size === 0) return undefined;
+    const success = this.#attempts.get(runOf(job));
     this.#attempts.delete(runOf(job));
-    return attempt === job.attempt - 1;
+    return success?.attempt === job.attempt - 1 ? success.settlement : undefined;
   }
 }
 

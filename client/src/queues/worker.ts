@@ -4,6 +4,8 @@ import { handleWithin, settlementAfter } from './attempt.ts';
 import { CancellationWatch } from './cancellation-watch.ts';
 import { HeldLeases } from './held-leases.ts';
 import { type Job, JobCancelled, JobPostponed } from './job.ts';
+import { progressText, resultText } from './job-values.ts';
+import { ProgressReports } from './progress-reports.ts';
 import { callQueues, jobsPerCall, waitMs } from './queue-call.ts';
 import { type Settlement, Settlements } from './settlements.ts';
 import { LateSuccesses } from './worker-late-successes.ts';
@@ -16,6 +18,7 @@ interface JobData {
   readonly leaseMs: number;
   /** Empty or absent if there is none. */
   readonly idempotencyKey?: string;
+  readonly keepsResult?: boolean;
 }
 
 /** The functions of the application, and how long `handle` may take. */
@@ -40,6 +43,7 @@ export class Worker {
   readonly #lateSuccesses = new LateSuccesses();
   readonly #leases: HeldLeases;
   readonly #cancellations: CancellationWatch;
+  readonly #progress: ProgressReports;
   readonly #settlements: Settlements;
   /** Jobs whose function has not returned yet. The others only wait for their settlement. */
   #active = 0;
@@ -56,6 +60,7 @@ export class Worker {
     this.#stop = stop;
     this.#leases = new HeldLeases(api, group);
     this.#cancellations = new CancellationWatch(api, group);
+    this.#progress = new ProgressReports(api, group);
     this.#settlements = new Settlements(api, group, {
       others: () => this.#others(),
       isAhead: () => !this.#hasKeys && this.#leases.size > concurrency,
@@ -82,6 +87,7 @@ export class Worker {
     }
     while (this.#leases.size > 0) await this.#change();
     this.#leases.stop();
+    this.#progress.stop();
     this.#cancellations.stop();
     if (this.#failure !== undefined) throw this.#failure;
   }
@@ -122,7 +128,8 @@ export class Worker {
     await callQueues(this.#api, 'Settle', { group: this.#group, settlements }, { retryForMs: jobsWithinMs });
   }
 
-  async #process({ message, receipt, fencingToken, attempt, leaseMs, idempotencyKey }: JobData): Promise<void> {
+  async #process(data: JobData): Promise<void> {
+    const { message, receipt, fencingToken, attempt, leaseMs, idempotencyKey } = data;
     this.#active++;
     const abort = new AbortController();
     const job = {
@@ -132,6 +139,7 @@ export class Worker {
       fencingToken: BigInt(fencingToken),
       idempotencyKey: idempotencyKey || undefined,
       signal: abort.signal,
+      progress: (value: unknown) => this.#progress.add(receipt, progressText(value)),
     };
     this.#hasKeys ||= job.key !== undefined;
     this.#leases.add(receipt, leaseMs, () => this.#lose(job, abort));
@@ -139,8 +147,11 @@ export class Worker {
     const { handle, onError, timeoutMs } = this.#handlers;
     let settlement: Settlement = { receipt, outcome: 'OUTCOME_DONE' };
     try {
-      if (!this.#lateSuccesses.take(job)) {
-        await (timeoutMs === undefined ? handle(job) : handleWithin(timeoutMs, handle, job, abort));
+      const earlier = this.#lateSuccesses.take(job);
+      if (earlier !== undefined) settlement = { ...earlier, receipt };
+      else {
+        const value = await (timeoutMs === undefined ? handle(job) : handleWithin(timeoutMs, handle, job, abort));
+        if (data.keepsResult === true) settlement = { ...settlement, result: resultText(value) };
       }
     } catch (error) {
       settlement = settlementAfter(error, receipt);
@@ -148,8 +159,11 @@ export class Worker {
     }
     this.#active--;
     this.#cancellations.delete(job);
+    this.#progress.delete(receipt);
     this.#leases.finish(receipt);
-    if (job.signal.aborted && !isCancelled(job) && settlement.outcome === 'OUTCOME_DONE') this.#lateSuccesses.add(job);
+    if (job.signal.aborted && !isCancelled(job) && settlement.outcome === 'OUTCOME_DONE') {
+      this.#lateSuccesses.add(job, settlement);
+    }
     this.#settlements.add(settlement);
     this.#changed();
   }

@@ -6,6 +6,7 @@ import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
 import { observeArchive } from '../storage/archive/archive-metrics.ts';
 import { Archiver } from '../storage/archive/archiver.ts';
 import { Eraser } from '../storage/retention/eraser.ts';
+import { ResultSweeper } from '../storage/retention/result-sweeper.ts';
 import { Retention } from '../storage/retention/retention.ts';
 import { observeRetention } from '../storage/retention/retention-metrics.ts';
 import { RetentionRules } from '../storage/retention/rules.ts';
@@ -35,6 +36,7 @@ export function startUpkeep(startup: Startup, data: NodeData, node: ClusterNode,
   const retention = new Retention({ ...common, rules, work: queues?.checkedWork });
   runTask(startup, retention);
   observeRetention(metrics, retention);
+  if (rules.all.length > 0) runTask(startup, new ResultSweeper(common));
 
   if (data.archived === undefined) return;
   const { archive, reader } = data.archived;

@@ -25,6 +25,8 @@ export interface NodeStore {
   readonly views: Views;
   /** Reads an entry that clients may see, with the start of its segment. It is faster than `views.entry`. */
   readonly readEntry: EntryReader;
+  /** The same for the records of the nodes. */
+  readonly readRecord: EntryReader;
   /** Messages whose erasure was requested. */
   readonly erasures: RequestedErasures;
   /** See `LmdbKeyValue.usedBytes`. */
@@ -67,6 +69,7 @@ export async function openNodeStore(dataDir: string, observer: StoreObserver = s
       log: store,
       views: store.views,
       readEntry: (origin, firstSeq, seq) => store.views.readable(origin, firstSeq, seq)?.entry,
+      readRecord: (origin, firstSeq, seq) => store.views.record(origin, firstSeq, seq),
       erasures: store.erasures,
       usedBytes: () => database.usedBytes,
       // A crash of release 0.2.0 may have left a copy of a text there.

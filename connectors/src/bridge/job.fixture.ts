@@ -18,6 +18,7 @@ export function jobOf(text: string, changes: Partial<Job> = {}): Job {
     fencingToken: 1n,
     idempotencyKey: undefined,
     signal: new AbortController().signal,
+    progress: async () => undefined,
     ...changes,
   };
 }

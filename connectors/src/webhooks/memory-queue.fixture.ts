@@ -51,6 +51,7 @@ export class MemoryQueue implements EndpointQueue {
       fencingToken: 1n,
       idempotencyKey: undefined,
       signal: new AbortController().signal,
+      progress: async () => undefined,
     };
     this.#add({ job, attempts: 0, dueMs: 0 });
     return id;

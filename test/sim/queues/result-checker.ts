@@ -6,7 +6,7 @@ import { BrokenPromise, nameOf } from './queue-checker.ts';
 import type { QueueNode } from './queue-node.ts';
 import type { SimGroup } from './queue-workers.ts';
 
-interface Tracked {
+export interface Tracked {
   readonly message: SimMessage;
   readonly place: Place;
   /** What the first reader got. */
@@ -20,7 +20,9 @@ export class ResultChecker {
   readonly #tracked = new Map<string, Tracked>();
   /** In the order of their publication. */
   readonly jobs: Tracked[] = [];
-  readonly counts = { shown: 0, erased: 0 };
+  readonly counts = { shown: 0 };
+  /** Called with each job whose result a node is about to write. */
+  readonly onResult = new Set<(node: QueueNode, job: Tracked) => void>();
 
   constructor(nodes: readonly QueueNode[]) {
     this.#nodes = nodes;
@@ -34,6 +36,8 @@ export class ResultChecker {
   }
 
   wrote(node: QueueNode, result: JobResult): void {
+    const job = this.#tracked.get(nameOf(result));
+    if (job !== undefined) for (const listener of this.onResult) listener(node, job);
     if (!node.disk.isErased(result)) return;
     throw new BrokenPromise('Q14', `${node.name} wrote a result of ${nameOf(result)}, which it had erased`);
   }
@@ -42,7 +46,6 @@ export class ResultChecker {
   read(node: QueueNode, job: Tracked, state: JobState, wasErased: boolean): void {
     const where = `${node.name} called ${job.message.id} ${state.state}`;
     if (wasErased && state.state !== 'erased') throw new BrokenPromise('Q14', `${where} after its erasure`);
-    if (state.state === 'erased') this.counts.erased++;
     if (job.isErased || state.state === 'erased' || state.state === 'open') return;
     if (lacksValue(state)) throw new BrokenPromise('Q12', `${where}, without a value`);
     const shown = JSON.stringify([state.state, state.value, state.reason]);

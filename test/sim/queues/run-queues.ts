@@ -5,7 +5,7 @@ import { calm, disturb } from './queue-faults.ts';
 import { changeOften, loseOwnersOften, redefinedGroup, replayedGroup } from './queue-operator.ts';
 import type { SimGroup } from './queue-workers.ts';
 import { QueueWorld } from './queue-world.ts';
-import { eraseOften, readOften } from './result-readers.ts';
+import { eraseOften, loseOwnersAtResult, readOften } from './result-readers.ts';
 
 export interface QueueRun {
   readonly world: QueueWorld;
@@ -36,6 +36,7 @@ export function runQueues(seed: number, prepare?: (world: QueueWorld) => void): 
   const voters = seed % 3 === 0 ? 5 : 3;
   const world = new QueueWorld(seed, voters + (seed % 2), voters);
   const groups = [plainGroups, plainGroups, limitedGroups][seed % 5] ?? filteredGroups;
+  const losesResults = seed % 16 === 10;
   prepare?.(world);
   try {
     for (const node of world.nodes) node.start();
@@ -49,12 +50,13 @@ export function runQueues(seed: number, prepare?: (world: QueueWorld) => void): 
       readOften(world, group);
       // The order of keys would depend on which nodes know of an erasure.
       if (!group.isOrdered) eraseOften(world, group);
+      if (!group.isOrdered && losesResults) loseOwnersAtResult(world, group);
     }
     const hasOperator = seed % 4 === 0;
     if (hasOperator) for (const group of [replayedGroup, redefinedGroup]) operate(world, group);
     publishOften(world, hasOperator ? [...usualTopics, replayedGroup.name, redefinedGroup.name] : usualTopics, 0);
-    // Among all other faults, few changes would find an owner.
-    if (seed % 8 !== 4) disturb(world);
+    // Among all other faults, few changes or results would find an owner.
+    if (seed % 8 !== 4 && !losesResults) disturb(world);
     world.runUntil(faultsMs);
     calm(world);
     waitUntilSettled(world, groups);

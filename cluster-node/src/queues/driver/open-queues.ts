@@ -73,7 +73,7 @@ export function openQueues({ settings, node, store, ...parts }: OpenQueuesParts)
     reader: new MessagePositions(store.log.flushed, store.readEntry, recent, queueNode.suspect),
     results: new StoredResults({
       store: store.log.flushed,
-      readEntry: store.readEntry,
+      readRecord: store.readRecord,
       views,
       onDamage: queueNode.suspect,
     }),

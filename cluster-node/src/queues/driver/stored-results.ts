@@ -16,7 +16,7 @@ import type { EntryReader } from './message-positions.ts';
 export interface StoredResultsParts {
   /** Everything that is flushed. */
   readonly store: KeyValueReader;
-  readonly readEntry: EntryReader;
+  readonly readRecord: EntryReader;
   readonly views: Pick<Views, 'entry' | 'page'>;
   readonly onDamage: (damage: DataDamage) => void;
 }
@@ -40,10 +40,10 @@ export class StoredResults implements ResultReader {
   }
 
   resultsOf(group: string, job: Place): readonly JobResult[] | 'damaged' {
-    const { store, readEntry, onDamage } = this.#parts;
+    const { store, readRecord, onDamage } = this.#parts;
     try {
       return resultPlaces(store, this.#idOf(job)).flatMap(({ origin, firstSeq, seq }) => {
-        const body = readEntry(origin, firstSeq, seq)?.body;
+        const body = readRecord(origin, firstSeq, seq)?.body;
         const result = body && decodeResult(job, body);
         return result?.group === group ? [result] : [];
       });

@@ -179,6 +179,11 @@ export class StoredViews implements Views {
     return stored;
   }
 
+  /** An entry of an internal topic, unless it was erased. */
+  record(origin: string, firstSeq: number, seq: number): LocalEntry | undefined {
+    return this.#segments.entry(origin, firstSeq, seq)?.entry;
+  }
+
   byIdempotencyKey(author: string, key: string): StoredEntry | undefined {
     const owner = ownerOf(this.#reader, this.#indexes, author, key);
     if (owner === undefined) return undefined;

@@ -1,0 +1,83 @@
+import { GrapevineError } from '../client-error.ts';
+import { documents } from '../documents.ts';
+import type { Api } from '../transport/api.ts';
+import { retryForMs } from '../transport/retry.ts';
+import { JobFailed, type JobStatus, type JobStatusData, statusFrom } from './job-status.ts';
+import type { JobWatcher } from './job-watcher.ts';
+
+export interface JobParts {
+  readonly api: Api;
+  readonly watcher: JobWatcher;
+}
+
+export interface JobWaitOptions {
+  /** Ends the wait, but not the job. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** How long a job that this client has added may be unknown, in milliseconds. The only node that has it may be restarting. */
+const returnsWithinMs = 60_000;
+
+/** One job of a group, as its author or an operator sees it. */
+export class JobHandle<Result = unknown, Progress = unknown> {
+  readonly group: string;
+  /** The id of its message. */
+  readonly id: string;
+  readonly #parts: JobParts;
+  readonly #wasAdded: boolean;
+
+  /** Throws `TypeError` for an invalid id, which would end the subscription that it shares with other jobs. */
+  constructor(parts: JobParts, group: string, id: string, wasAdded: boolean) {
+    if (!/^[0-9a-f]{64}$/.test(id)) throw new TypeError(`Expected the id of a message, found ${String(id)}.`);
+    this.#parts = parts;
+    this.group = group;
+    this.id = id;
+    this.#wasAdded = wasAdded;
+  }
+
+  /** Throws `NOT_FOUND` if the group has no such job that this client may see, and `NO_GROUP` if it was removed. */
+  async status({ signal }: JobWaitOptions = {}): Promise<JobStatus<Result, Progress>> {
+    type Data = { readonly job: JobStatusData };
+    const { group, id } = this;
+    const { job } = await this.#parts.api.graphql<Data>(documents.job, { group, id }, { signal, retryForMs });
+    return this.#known(job);
+  }
+
+  /** Yields the status and its changes, and ends after the final one. It can leave out a status that lasts only briefly. Throws like `status`. */
+  async *updates({ signal }: JobWaitOptions = {}): AsyncGenerator<JobStatus<Result, Progress>, void> {
+    let unknownSinceMs: number | undefined;
+    let last = '';
+    do {
+      for await (const data of this.#parts.watcher.watch(this.group, this.id, signal)) {
+        unknownSinceMs = data.state === 'unknown' ? (unknownSinceMs ?? Date.now()) : undefined;
+        const mayReturn = unknownSinceMs !== undefined && Date.now() < unknownSinceMs + returnsWithinMs;
+        if (mayReturn && this.#wasAdded) break;
+        // A new connection begins with the current status.
+        const seen = JSON.stringify({ ...data, until: undefined });
+        if (seen !== last) yield this.#known(data);
+        last = seen;
+      }
+    } while (unknownSinceMs !== undefined);
+  }
+
+  /**
+   * Resolves with what the worker has returned; with `undefined` if it returned nothing, or neither the job nor its group asked for a result. Throws
+   * `JobFailed` if the job is dead, cancelled or erased, and otherwise like `status`. It waits through failures of the connection and of nodes.
+   */
+  async result(options: JobWaitOptions = {}): Promise<Result> {
+    let last: JobStatus<Result, Progress> | undefined;
+    for await (const status of this.updates(options)) last = status;
+    if (last === undefined) throw this.#notFound();
+    if (last.state !== 'done' || last.reason !== undefined) throw new JobFailed(this.id, last);
+    return last.result as Result;
+  }
+
+  #known(data: JobStatusData): JobStatus<Result, Progress> {
+    if (data.state === 'unknown') throw this.#notFound();
+    return statusFrom(data.state, data);
+  }
+
+  #notFound(): GrapevineError {
+    return new GrapevineError('NOT_FOUND', `The group ${this.group} has no job ${this.id} that this client may see.`);
+  }
+}

@@ -1,0 +1,62 @@
+/** What has become of a job. */
+export interface JobStatus<Result = unknown, Progress = unknown> {
+  /** The last four are final. */
+  readonly state: 'waiting' | 'running' | 'done' | 'dead' | 'cancelled' | 'erased';
+  /** Failed attempts so far. */
+  readonly attempts: number;
+  /** What it waits for, such as `no-worker`, `retry`, `scheduled`, `key` or `paused`. */
+  readonly why: string | undefined;
+  /** When that ends, if it is known. */
+  readonly until: Date | undefined;
+  /** Why the last attempt failed, or why a job that is done lacks its result. */
+  readonly reason: string | undefined;
+  /** What the worker of a running job has reported last. */
+  readonly progress: Progress | undefined;
+  /** What the worker of a job that is done has returned. */
+  readonly result: Result | undefined;
+}
+
+/** A status as the web API sends it. `unknown`: there is no such job that this client may see. */
+export interface JobStatusData {
+  readonly id: string;
+  readonly state: JobStatus['state'] | 'unknown';
+  readonly attempts: number;
+  readonly why: string | null;
+  readonly until: string | null;
+  readonly reason: string | null;
+  readonly progress: string | null;
+  readonly result: string | null;
+}
+
+export function hasEnded({ state }: Pick<JobStatusData, 'state'>): boolean {
+  return state !== 'waiting' && state !== 'running';
+}
+
+export function statusFrom<Result, Progress>(
+  state: JobStatus['state'],
+  { attempts, why, until, reason, progress, result }: JobStatusData,
+): JobStatus<Result, Progress> {
+  return {
+    state,
+    attempts,
+    why: why ?? undefined,
+    until: until === null ? undefined : new Date(until),
+    reason: reason ?? undefined,
+    progress: progress === null ? undefined : JSON.parse(progress),
+    result: result === null ? undefined : JSON.parse(result),
+  };
+}
+
+/** What `result()` throws for a job that has ended without one. */
+export class JobFailed extends Error {
+  override readonly name = 'JobFailed';
+  /** `done` only if the cluster has not recorded the result. */
+  readonly state: JobStatus['state'];
+  readonly reason: string | undefined;
+
+  constructor(id: string, { state, reason }: JobStatus) {
+    super(`The job ${id} is ${state}${reason === undefined ? '.' : `: ${reason}`}`);
+    this.state = state;
+    this.reason = reason;
+  }
+}
