@@ -9,6 +9,7 @@ if (isMainThread) {
   const watchdog = new Worker(import.meta.filename, { workerData: watched.cells });
   const [{ evaluate }] = await Promise.all([import('./expressions/evaluate.ts'), once(watchdog, 'message')]);
   watchdog.unref();
+  process.send?.('ready');
   process.on('message', async (evaluation: Evaluation) => {
     watched.begin(evaluation.expressions.timeoutMs);
     const verdict = await evaluate(evaluation);

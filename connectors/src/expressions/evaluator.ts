@@ -1,9 +1,9 @@
 import { fork } from 'node:child_process';
-import { extname } from 'node:path';
 import { type Evaluation, limitSignals, maxMemoryMiB, type Verdict } from './evaluation.ts';
 
 /** TypeScript in a checkout, JavaScript in the package. */
-const program = new URL(`../evaluator-main${extname(import.meta.filename)}`, import.meta.url);
+const path = import.meta.filename.endsWith('.ts') ? '../evaluator-main.ts' : '../evaluator-main.js';
+const program = new URL(path, import.meta.url);
 /** With a larger heap, the garbage of earlier messages could exceed the limit of the process. */
 const execArgv = [`--max-old-space-size=${maxMemoryMiB / 2}`, '--max-semi-space-size=4'];
 /** Longest wait for a verdict, in milliseconds. The process limits its own processor time, so this matters only if it does not run. */
@@ -16,13 +16,18 @@ export class Evaluator {
   readonly #child = fork(program, { execArgv, env: { TZ: 'UTC' }, stdio: ['ignore', 'ignore', 'ignore', 'ipc'] });
   #pending: (PromiseWithResolvers<Verdict> & Evaluation) | undefined;
   #timer: NodeJS.Timeout | undefined;
+  /** Until then, no message can be the reason why it ends. */
+  #isReady = false;
   #hasEnded = false;
 
   constructor() {
-    this.#child.on('message', (verdict: Verdict) => this.#pending?.resolve(verdict));
+    this.#child.on('message', (message: Verdict | 'ready') => {
+      if (message === 'ready') this.#isReady = true;
+      else this.#pending?.resolve(message);
+    });
     this.#child.on('error', (error) => this.#end(error.message));
     this.#child.on('exit', (code, signal) => {
-      const reason = this.#pending && limitOf(signal, this.#pending);
+      const reason = this.#isReady ? this.#pending && limitOf(signal, this.#pending) : undefined;
       if (reason !== undefined) this.#pending?.resolve({ kind: 'failed', reason });
       this.#end(`it ended with ${signal ?? `code ${code}`}`);
     });

@@ -18,6 +18,7 @@ export interface OutboxRow {
   readonly position: string;
   readonly mark: string;
   readonly uuid: string;
+  readonly storedMs: number;
   /** Null if the row is too large. */
   readonly content: {
     readonly subject: string | null;
@@ -29,8 +30,16 @@ export interface OutboxRow {
   readonly body: Uint8Array | null;
 }
 
-export function messageOf({ position, mark, uuid, content, body }: OutboxRow, bodyType: BodyType): SourceMessage {
-  const message = { position, mark, id: uuid, subject: content?.subject ?? '', body: body ?? new Uint8Array() };
+export function messageOf(row: OutboxRow, bodyType: BodyType): SourceMessage {
+  const { position, mark, uuid, storedMs, content, body } = row;
+  const message = {
+    position,
+    mark,
+    id: uuid,
+    storedMs,
+    subject: content?.subject ?? '',
+    body: body ?? new Uint8Array(),
+  };
   if (content === null) return { ...message, headers: {}, defect: `the row has more than ${maxRowBytes} bytes` };
   const { key, contentType, headers } = content;
   const columns = {

@@ -71,7 +71,7 @@ export class OutboxTable {
 
   /** Returns the next rows below the horizon; none if the table does not have the position. */
   async rowsAfter(at: Position): Promise<OutboxRow[]> {
-    const columns = `id, uuid, xmin, subject, key, content_type, headers,
+    const columns = `id, uuid, xmin, created_at, subject, key, content_type, headers,
       ${this.bodyType === 'bytea' ? 'body' : `convert_to(body::text, 'UTF8')`} AS body`;
     const rows = await this.#connection.query<OutboxRow & { bytes: number }>(
       `WITH next AS (
@@ -89,6 +89,7 @@ export class OutboxTable {
          ) size
        )
        SELECT turn || ':' || id AS position, ${markOfRow} AS mark, uuid, bytes::float,
+              floor(extract(epoch FROM created_at) * 1000)::float AS "storedMs",
               CASE WHEN bytes <= ${maxRowBytes} THEN body END AS body,
               CASE WHEN bytes <= ${maxRowBytes} THEN json_build_object(
                 'subject', subject, 'key', key, 'contentType', content_type,
