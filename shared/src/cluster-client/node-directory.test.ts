@@ -72,6 +72,14 @@ test('the last node is believed if the others do not respond', async (t) => {
   assert.equal(await refreshed(), 'a');
 });
 
+test('a node that had left is found if it is the first to return after all have stopped', async (t) => {
+  let alive = 'bc';
+  const { chosenAfter } = directoryOf(t, (name) => (alive.includes(name) ? alive : assert.fail('it is down')), 'left');
+  assert.equal(await chosenAfter(1), 'bc');
+  alive = 'a';
+  assert.equal(await chosenAfter(2), 'a');
+});
+
 for (const silent of ['suspect', 'dead']) {
   for (const alone of 'abc') {
     const others = 'abc'.replace(alone, '');

@@ -154,7 +154,7 @@ export class NodeDirectory {
         this.refusal = error instanceof NotAccepted ? error : undefined;
       }
     }
-    this.#reopenSeeds();
+    this.#widenSearch();
     return false;
   }
 
@@ -226,9 +226,13 @@ export class NodeDirectory {
     this.#known = true;
   }
 
-  /** If no node responds, the cluster may have moved to other addresses; then only the configured seeds can find it again. */
-  #reopenSeeds(): void {
+  /**
+   * If no node responds, the cluster may have moved to other addresses; then only the configured seeds can find it again. Or a node that had left
+   * has returned, and no other one can report it.
+   */
+  #widenSearch(): void {
     if (this.#stopped) return;
+    for (const channel of this.#channels.values()) if (channel.state === 'left') channel.state = 'dead';
     for (const url of this.#seeds) if (!this.#channels.has(url)) this.#open(url);
   }
 
