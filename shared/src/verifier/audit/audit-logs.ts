@@ -53,7 +53,7 @@ export async function auditLogs(source: AuditSource, options: AuditOptions): Pro
       findings.push({ kind: isLost(log, nodes, options) ? 'lost' : 'missing', origin, head: log.head, size });
       logs.push(log);
     } else if (largest !== undefined && conflicts.length === 0) {
-      logs.push({ head: largest.head, nodes: [...largest.nodes] });
+      logs.push({ head: largest.head, nodes: [...nodes.names] });
       if (before !== undefined) held.push(before);
     } else if (before !== undefined) {
       logs.push({ head: before.head, nodes: before.nodes });
@@ -74,7 +74,7 @@ function knownLogs({ state = { version: 1, logs: [] }, accept = [] }: AuditOptio
   return new Map(logs.map((log) => [log.head.origin, log]));
 }
 
-/** A node that has just started may not list all members, so the nodes that had the entries must have responded too. */
+/** A node that has just started may not list all members, so those of the audit that saw the entries must have responded too. */
 function isLost(
   log: KnownLog & { readonly missingSinceMs: number },
   { responding, failures }: AuditedNodes,

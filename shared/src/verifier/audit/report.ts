@@ -7,7 +7,7 @@ import { nodeNameSchema } from '../../contracts/repair.ts';
 const knownLogSchema = z.object({
   /** The largest head that was proven to continue all earlier ones. */
   head: signedHeadSchema,
-  /** The nodes that showed it. */
+  /** The nodes that the cluster had when the head was last seen. */
   nodes: z.array(nodeNameSchema),
   /** The time of the first audit since which no node has shown that many entries, in milliseconds since 1970. */
   missingSinceMs: z.int().optional(),
