@@ -154,6 +154,7 @@ test('fails after all nodes have lost their data, until the loss is accepted', a
   await run(names);
   const { ending, kinds, findings } = await audit();
   assert.deepEqual([ending, new Set(kinds)], [1, new Set(['lost'])]);
+  await untilRootsEqual(cluster.nodes, deadlineMs);
   const accepted = await audit(names, ...findings.flatMap(({ origin }) => ['--accept', origin]));
   assert.equal(accepted.ending, 0);
 });
