@@ -155,6 +155,20 @@ export const queueMutants: readonly Mutant[] = [
     'for (const result of results) this.#unconfirmed.set(result, readers);',
     '',
   ),
+  mutant('cancels a job without settling it', 'job-control.ts', "attempts }), ...records];", 'attempts })];'),
+  mutant(
+    'confirms a cancellation that the next owner may not know',
+    'job-control.ts',
+    "if (confirmation === 'held') respond();",
+    "if (confirmation !== 'failed') respond();",
+  ),
+  mutant(
+    'leaves the lease of a postponed job to the next owner',
+    'group-queue.ts',
+    '...decision.records, ...holdEnds]',
+    '...decision.records, ...holdEnds.slice(0, 0)]',
+    'job-control.test.ts',
+  ),
   mutant('writes the result of an erased job', 'new-results.ts', 'if (!ports.results.isErased(job)) ', ''),
   mutant(
     'shows the result of an erased job',

@@ -20,6 +20,7 @@ export const promises = {
   Q12: 'a settled job that asked for a result has one',
   Q13: 'all readers get the same result of a job',
   Q14: 'a node that has erased a job neither writes nor shows a result of it',
+  Q15: 'a job that was cancelled while it waited never runs, and one that ran does not run again',
 } as const;
 
 export class BrokenPromise extends Error {
@@ -38,6 +39,9 @@ interface Tracked {
   settledMs: number | undefined;
   /** It need not be delivered or settled any more. */
   isErased?: boolean;
+  /** Whether a node was asked to cancel it. It need not be delivered then, and its key may be free while a worker has it. */
+  mayBeCancelled?: boolean;
+  cancelledMs?: number;
 }
 
 /** Checks deliveries and responses as they happen, with knowledge that no node has. */
@@ -75,6 +79,9 @@ export class QueueChecker {
     );
     if (rival !== undefined) throw new BrokenPromise('Q2', `${where} while ${rival.name} could`);
     if (isSkipped(simGroup, tracked.message)) throw new BrokenPromise('Q10', `${where}, by ${tracked.message.author}`);
+    if (tracked.cancelledMs !== undefined) {
+      throw new BrokenPromise('Q15', `${where}, cancelled at ${tracked.cancelledMs.toFixed(0)}`);
+    }
     if (tracked.settledMs !== undefined) {
       throw new BrokenPromise('Q3', `${where}, settled at ${tracked.settledMs.toFixed(0)}`);
     }
@@ -106,6 +113,24 @@ export class QueueChecker {
     this.counts.settled++;
   }
 
+  askedToCancel(group: string, place: Place): void {
+    const tracked = this.#tracked.get(nameOf(place));
+    if (tracked !== undefined) tracked.mayBeCancelled = true;
+    this.stopped(group, place);
+  }
+
+  /** A response has confirmed the cancellation of a job that was not settled. */
+  cancelled(place: Place): void {
+    const tracked = this.#tracked.get(nameOf(place));
+    if (tracked !== undefined) tracked.cancelledMs ??= this.#nowMs();
+  }
+
+  /** The jobs of a group that were published last. */
+  newest(group: SimGroup, count: number): Place[] {
+    const jobs = this.#present(group.topics).filter(({ message }) => !isSkipped(group, message));
+    return jobs.slice(-count).map(({ place }) => place);
+  }
+
   erased(place: Place): void {
     const tracked = this.#tracked.get(nameOf(place));
     if (tracked !== undefined) tracked.isErased = true;
@@ -121,7 +146,7 @@ export class QueueChecker {
   /** Settled messages that pass the filter of a group must have had a worker. */
   requireDelivery(group: SimGroup): void {
     const lost = this.#present(group.topics).find(
-      ({ message, attempt }) => attempt === 0 && !isSkipped(group, message),
+      ({ message, attempt, mayBeCancelled }) => attempt === 0 && mayBeCancelled !== true && !isSkipped(group, message),
     );
     if (lost !== undefined) throw new BrokenPromise('Q1', `${lost.message.id} of ${group.name} was never delivered`);
   }
@@ -157,7 +182,7 @@ export class QueueChecker {
   #requireOrder(
     node: QueueNode,
     simGroup: SimGroup,
-    { message, place }: Tracked,
+    { message, place, mayBeCancelled }: Tracked,
     delivery: Delivery,
     where: string,
   ): void {
@@ -177,6 +202,7 @@ export class QueueChecker {
         continue;
       throw new BrokenPromise('Q4', `${where} before ${earlier.message.id} with the same key`);
     }
+    if (mayBeCancelled === true) return;
     // The clock of the node may be slower or faster than the worker's.
     this.#busy.set(line, { place, untilMs: this.#nowMs() + delivery.leaseMs * 0.97 });
   }

@@ -6,6 +6,7 @@ import type {
   Settlement,
 } from '@grapevine/cluster-node/queues/core/events.ts';
 import type { RateLimit } from '@grapevine/shared/contracts/queue-api.ts';
+import type { Place } from '@grapevine/cluster-node/queues/core/records.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { ChangeChecker } from './change-checker.ts';
 import type { QueueChecker } from './queue-checker.ts';
@@ -45,6 +46,8 @@ export class QueueWorkers {
   readonly #random: Random;
   readonly #open = new Map<number, (effect: QueueEffect) => void>();
   readonly #sent = new Map<number, { readonly group: SimGroup; readonly event: Request }>();
+  /** Requests to cancel a job that was open when they arrived. */
+  readonly #cancelling = new Map<number, Place>();
   #ticket = 0;
 
   constructor(world: WorkerEnvironment, random: Random) {
@@ -87,6 +90,8 @@ export class QueueWorkers {
     if (!('ticket' in effect)) return;
     const { checker } = this.#world;
     const sent = this.#sent.get(effect.ticket);
+    const cancelled = this.#cancelling.get(effect.ticket);
+    if (cancelled !== undefined && effect.type === 'job-cancelled') checker.cancelled(cancelled);
     const changeChecker = sent && this.#world.changeCheckers.get(sent.group.name);
     if (sent !== undefined && changeChecker !== undefined) report(changeChecker, node, sent.event, effect);
     else if (effect.type === 'leased' && sent !== undefined) {
@@ -149,7 +154,7 @@ export class QueueWorkers {
   #outcome(): Outcome {
     const chance = this.#random.float();
     if (chance < 0.08 && !this.#world.isCalm)
-      return { kind: 'retry', reason: 'failed', delayMs: this.#random.below(500) };
+      return { kind: 'retry', reason: 'failed', delayMs: this.#random.below(500), isPostponed: chance < 0.03 };
     return chance < 0.1 ? { kind: 'reject', reason: 'useless' } : { kind: 'done' };
   }
 
@@ -162,6 +167,7 @@ export class QueueWorkers {
       node.loop.run(() => {
         if (event.type === 'replay' || event.type === 'define')
           this.#world.changeCheckers.get(group.name)?.askedToRepeat(node);
+        if (event.type === 'cancel-job' && isOpenAt(node, group, event.place)) this.#cancelling.set(ticket, event.place);
         node.step({ ...event, ticket, group: group.name });
       });
     });
@@ -182,6 +188,10 @@ export class QueueWorkers {
     if (node === undefined) throw new RangeError('A cluster has nodes.');
     return node;
   }
+}
+
+function isOpenAt({ disk, queues }: QueueNode, { name, topics }: SimGroup, place: Place): boolean {
+  return disk.find(topics, place) !== undefined && queues?.state(name)?.isSettled(place) !== true;
 }
 
 function report(checker: ChangeChecker, node: QueueNode, request: Request, response: QueueEffect): void {

@@ -3,13 +3,12 @@ import type { Now } from '../../replication/core/ports.ts';
 import { decide } from './decision.ts';
 import type { QueueEffect, QueueEvent, Refusal } from './events.ts';
 import type { GroupQueue } from './group-queue.ts';
-import { resultOf } from './job-result.ts';
-import type { Token } from './records.ts';
+import { type JobResult, type ResultPorts, resultOf } from './job-result.ts';
+import type { Message } from './message.ts';
+import type { GroupRecord } from './records.ts';
 
-export interface JobControlPorts {
+export interface JobControlPorts extends ResultPorts {
   readonly queue: GroupQueue;
-  /** Returns a token that is later than all before. */
-  readonly nextToken: () => Token;
   readonly emit: (effect: QueueEffect) => void;
 }
 
@@ -18,36 +17,43 @@ export interface JobControlPorts {
  * ends, but can neither extend it nor change the result.
  */
 export function cancelJob(
-  { queue, nextToken, emit }: JobControlPorts,
+  ports: JobControlPorts,
   { ticket, place }: Extract<QueueEvent, { type: 'cancel-job' }>,
   now: Now,
 ): void {
-  const { state } = queue;
-  const refuse = (why: Refusal): void => emit({ type: 'refused', ticket, why, owner: undefined });
+  const { queue, state, nextToken, emit } = ports;
   const message = queue.lookUp(place, now);
   const mayRun = message?.state === 'leased' || queue.mayHaveUnknownLeases(now);
   const respond = (): void => emit({ type: 'job-cancelled', ticket, token: mayRun ? nextToken() : undefined });
-  if (message?.state === 'deciding') refuse('not-confirmed');
+  if (message?.state === 'deciding') emit(refusal(ticket, 'not-confirmed'));
   else if (message === undefined || state.isSettled(place)) respond();
   else {
-    const result = resultOf({ state, nextToken }, place, { state: 'cancelled', attempts: message.failures });
-    const { records } = decide(state, [message], [], [], now, () => Number.POSITIVE_INFINITY);
-    queue.withdraw(message, [result, ...records], (confirmation) => {
+    queue.withdraw(message, cancellationRecords(ports, message, now), (confirmation) => {
       if (confirmation === 'held') respond();
-      else refuse(confirmation === 'lost' ? 'no-owner' : 'store-failed');
+      else emit(refusal(ticket, confirmation === 'lost' ? 'no-owner' : 'store-failed'));
     });
   }
 }
 
 /** Leases one job, whatever it waits for. Responds without a delivery if it is settled or not of this group. */
 export function leaseJob(
-  { queue, emit }: JobControlPorts,
+  { queue, state, emit }: JobControlPorts,
   { ticket, place, call }: Extract<QueueEvent, { type: 'lease-job' }>,
   now: Now,
 ): void {
-  const message = queue.state.isSettled(place) ? undefined : queue.lookUp(place, now);
+  const message = state.isSettled(place) ? undefined : queue.lookUp(place, now);
   if (message === undefined) emit({ type: 'leased', ticket, deliveries: [] });
   else if (message.state === 'waiting') queue.deliverOutOfTurn(message, { ticket, call }, now);
-  else
-    emit({ type: 'refused', ticket, why: message.state === 'leased' ? 'in-use' : 'not-confirmed', owner: undefined });
+  else emit(refusal(ticket, message.state === 'leased' ? 'in-use' : 'not-confirmed'));
+}
+
+function cancellationRecords(ports: ResultPorts, message: Message, now: Now): readonly (GroupRecord | JobResult)[] {
+  const { position, failures: attempts } = message;
+  const { records } = decide(ports.state, [message], [], [], now, () => Number.POSITIVE_INFINITY);
+  if (ports.results.isErased(position)) return records;
+  return [resultOf(ports, position, { state: 'cancelled', attempts }), ...records];
+}
+
+function refusal(ticket: number, why: Refusal): QueueEffect {
+  return { type: 'refused', ticket, why, owner: undefined };
 }

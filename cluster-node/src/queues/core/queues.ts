@@ -20,7 +20,7 @@ import {
 import { GroupQueue, type Inheritance, type LeaseOptions } from './group-queue.ts';
 import type { GroupState } from './group-state.ts';
 import { Groups } from './groups.ts';
-import { cancelJob, leaseJob } from './job-control.ts';
+import { cancelJob, type JobControlPorts, leaseJob } from './job-control.ts';
 import type { JobResult, ResultReader } from './job-result.ts';
 import { type JobStatePorts, JobStates } from './job-states.ts';
 import { leaseMsOf } from './leases.ts';
@@ -417,10 +417,12 @@ export class Queues {
   #controlJob(event: Extract<QueueEvent, { type: 'cancel-job' | 'lease-job' }>, now: Now): void {
     const { ticket, group } = event;
     this.#withQueue(event, (queue, tenure) => {
-      const ports = {
+      const ports: JobControlPorts = {
         queue,
+        state: queue.state,
+        results: this.#ports.results,
         nextToken: () => this.#nextToken(tenure),
-        emit: (effect: QueueEffect) => this.#emit(effect),
+        emit: (effect) => this.#emit(effect),
       };
       // The records would name the replay before the pending one, which makes them void.
       if (this.#isReplaying(group)) this.#refuse(ticket, 'no-owner');
