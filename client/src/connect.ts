@@ -55,6 +55,7 @@ import { type SocketSource, Streams } from './transport/streams.ts';
 export { type ErrorCode, GrapevineError } from './client-error.ts';
 export type { MessageFilter } from './message-filter.ts';
 export type { OutboxStorage } from './publishing/outbox-storage.ts';
+export type { DeadLetter, DeadLetterPage } from './queues/dead-letters.ts';
 export { JobCancelled, JobPostponed, JobRejected, JobTimedOut, RetryLater } from './queues/job.ts';
 export { JobFailed } from './queues/job-status.ts';
 export type { Topics } from './reading/selection.ts';

@@ -71,6 +71,7 @@ export const documents = {
   selectedMessageErased: `subscription ($topics: [String!], $since: String) {
   event: messageErased(topics: $topics, since: $since) { id consistencyToken } }`,
 
+  cancelJob: 'mutation CancelJob($group: String!, $id: ID!) { cancelJob(group: $group, id: $id) { state } }',
   job: `query ($group: String!, $id: ID!) { job(group: $group, id: $id) { ${jobFields} } }`,
   jobUpdates: `subscription ($group: String!, $ids: [ID!]!) {
   event: jobUpdates(group: $group, ids: $ids) { ${jobFields} } }`,

@@ -72,6 +72,21 @@ export class JobHandle<Result = unknown, Progress = unknown> {
     return last.result as Result;
   }
 
+  /**
+   * Cancels the job: if it waits, it never runs, and if it runs, its `signal` is aborted. Returns false if it has ended in another way. Throws like
+   * `status`, and `FORBIDDEN` for an author if the group does not have the name of the job's topic.
+   */
+  async cancel({ signal }: JobWaitOptions = {}): Promise<boolean> {
+    type Data = { readonly cancelJob: Pick<JobStatusData, 'state'> };
+    const { group, id } = this;
+    const { cancelJob } = await this.#parts.api.graphql<Data>(
+      documents.cancelJob,
+      { group, id },
+      { signal, retryForMs },
+    );
+    return cancelJob.state === 'cancelled';
+  }
+
   #known(data: JobStatusData): JobStatus<Result, Progress> {
     if (data.state === 'unknown') throw this.#notFound();
     return statusFrom(data.state, data);

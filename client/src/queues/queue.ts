@@ -3,6 +3,7 @@ import type { MessageFilter } from '../message-filter.ts';
 import type { Copies, Published } from '../publishing/publishing.ts';
 import type { Api } from '../transport/api.ts';
 import { whenAborted } from '../transport/when-aborted.ts';
+import { type DeadLetterPage, type DeadLetterPageData, deadLetterPageFrom } from './dead-letters.ts';
 import type { Job } from './job.ts';
 import { JobHandle, type JobParts } from './job-handle.ts';
 import { callQueues } from './queue-call.ts';
@@ -164,6 +165,24 @@ export class Queue {
   /** Delivers every message once more that was published since a time. */
   async replay(since: Date): Promise<void> {
     await this.#call('Replay', { fromMs: msOf(since) });
+  }
+
+  /** Returns up to `limit` (default 20, at most 100) jobs that failed for good and were not repeated or discarded since. */
+  async deadLetters(
+    part: { readonly limit?: number; readonly after?: string | undefined } = {},
+  ): Promise<DeadLetterPage> {
+    return deadLetterPageFrom((await this.#call('ListDeadLetters', part)) as DeadLetterPageData);
+  }
+
+  /** Publishes one dead letter once more, and returns the new job. Throws `NOT_FOUND` if it was repeated or discarded before. */
+  async redrive<Result = unknown, Progress = unknown>(letterId: string): Promise<JobHandle<Result, Progress>> {
+    const { id } = (await this.#call('RedriveDeadLetter', { id: letterId })) as { readonly id: string };
+    return this.job(id);
+  }
+
+  /** Takes one dead letter off the list without repeating it. Throws like `redrive`. */
+  async discard(letterId: string): Promise<void> {
+    await this.#call('DiscardDeadLetter', { id: letterId });
   }
 
   async inspect({ signal }: Pick<WorkOptions, 'signal'> = {}): Promise<GroupReport> {

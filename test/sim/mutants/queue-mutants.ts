@@ -155,7 +155,7 @@ export const queueMutants: readonly Mutant[] = [
     'for (const result of results) this.#unconfirmed.set(result, readers);',
     '',
   ),
-  mutant('cancels a job without settling it', 'job-control.ts', "attempts }), ...records];", 'attempts })];'),
+  mutant('cancels a job without settling it', 'job-control.ts', 'attempts }), ...records];', 'attempts })];'),
   mutant(
     'confirms a cancellation that the next owner may not know',
     'job-control.ts',

@@ -5,8 +5,8 @@ import type {
   QueueEvent,
   Settlement,
 } from '@grapevine/cluster-node/queues/core/events.ts';
-import type { RateLimit } from '@grapevine/shared/contracts/queue-api.ts';
 import type { Place } from '@grapevine/cluster-node/queues/core/records.ts';
+import type { RateLimit } from '@grapevine/shared/contracts/queue-api.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { ChangeChecker } from './change-checker.ts';
 import type { QueueChecker } from './queue-checker.ts';
@@ -167,7 +167,8 @@ export class QueueWorkers {
       node.loop.run(() => {
         if (event.type === 'replay' || event.type === 'define')
           this.#world.changeCheckers.get(group.name)?.askedToRepeat(node);
-        if (event.type === 'cancel-job' && isOpenAt(node, group, event.place)) this.#cancelling.set(ticket, event.place);
+        if (event.type === 'cancel-job' && isOpenAt(node, group, event.place))
+          this.#cancelling.set(ticket, event.place);
         node.step({ ...event, ticket, group: group.name });
       });
     });

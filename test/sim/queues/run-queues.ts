@@ -1,4 +1,5 @@
 import type { Priority } from '@grapevine/cluster-node/queues/core/message.ts';
+import { cancelOften } from './cancel-jobs.ts';
 import { ChangeChecker } from './change-checker.ts';
 import { BrokenPromise } from './queue-checker.ts';
 import { calm, disturb } from './queue-faults.ts';
@@ -31,7 +32,7 @@ const limitedGroups = plainGroups.map((group) => ({
 const usualTopics = ['mails', 'orders', 'refunds', 'news'];
 
 /** Runs queues under faults, ends the faults, and checks that everything is settled. With every fourth seed, an operator changes further groups.
- * With two of five seeds, the groups have a filter, and with one a rate limit. `prepare` can plan more for the run. */
+ * With two of five seeds, the groups have a filter, and with one a rate limit. With one of four, jobs are cancelled. `prepare` can plan more for the run. */
 export function runQueues(seed: number, prepare?: (world: QueueWorld) => void): QueueRun {
   const voters = seed % 3 === 0 ? 5 : 3;
   const world = new QueueWorld(seed, voters + (seed % 2), voters);
@@ -43,6 +44,7 @@ export function runQueues(seed: number, prepare?: (world: QueueWorld) => void): 
     for (const group of groups) {
       const start = (): void => {
         for (let worker = 0; worker < 3; worker++) world.workers.work(group);
+        if (seed % 4 === 3) cancelOften(world, group);
       };
       if (group.isOrdered || group.filter !== undefined || group.rateLimit !== undefined)
         world.workers.define(group, start);

@@ -30,7 +30,9 @@ export class QueueCounts {
     if (effect.type === 'leased') this.#delivered += effect.deliveries.length;
     else if (effect.type === 'settled') this.#late += effect.results.filter((result) => result === 'late').length;
     else if (effect.type === 'write') {
-      const retried = effect.records.map((record) => (record.kind === 'retry' ? record.failures.length : 0));
+      const retried = effect.records.map((record) =>
+        record.kind === 'retry' ? record.failures.filter(({ attempts }) => attempts > 0).length : 0,
+      );
       this.#failed += effect.deadLetters.length + retried.reduce((sum, count) => sum + count, 0);
       this.#deadLetters += effect.deadLetters.length;
     }
