@@ -371,6 +371,23 @@ tests:
               description: Its messages wait, and are copied as soon as both sides work.
               runbook_url: docs/runbooks.md#grapevinebridgefailing
 
+  - name: rows of an outbox that wait for 5 minutes raise an alert
+    interval: 1m
+    input_series:
+      - series: 'grapevine_bridge_route_delay_seconds{service="bridge",route="orders"}'
+        values: '0+60x10'
+      - series: 'grapevine_bridge_route_delay_seconds{service="bridge",route="payments"}'
+        values: '20x10'
+    alert_rule_test:
+      - alertname: GrapevineBridgeDelayed
+        eval_time: 8m
+        exp_alerts:
+          - exp_labels: { severity: warning, route: orders }
+            exp_annotations:
+              summary: Rows of the outbox of the route orders have waited for 5 minutes
+              description: They are published when a long transaction in PostgreSQL ends.
+              runbook_url: docs/runbooks.md#grapevinebridgedelayed
+
   - name: an archive that cannot be used raises an alert, and a short interruption does not
     interval: 1m
     input_series:

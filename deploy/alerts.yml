@@ -356,3 +356,13 @@ groups:
           summary: "The route {{ $labels.route }} of the bridge has failed for 15 minutes"
           description: "Its messages wait, and are copied as soon as both sides work."
           runbook_url: docs/runbooks.md#grapevinebridgefailing
+      - alert: GrapevineBridgeDelayed
+        expr: >-
+          max by (route) (grapevine_bridge_route_delay_seconds) > 300
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Rows of the outbox of the route {{ $labels.route }} have waited for 5 minutes"
+          description: "They are published when a long transaction in PostgreSQL ends."
+          runbook_url: docs/runbooks.md#grapevinebridgedelayed
