@@ -2,6 +2,7 @@ import { hasEnded, type JobStatus, type KnownJobStatus } from '../contracts/job-
 import { GrapevineError } from '../errors/grapevine-error.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Caller } from './caller.ts';
+import { ReadQueue } from './feeds/read-queue.ts';
 import { JobFollowers, type JobListener, type OwnerCalls } from './job-followers.ts';
 
 /** Time after which a job is read again although no change was reported, in milliseconds. Owners do not report that it waits for another reason. */
@@ -13,11 +14,15 @@ const arrivalMs = 2_000;
 /** How long a single read waits for a certain state, in milliseconds. Owners wait 10 s for a missing result, and the gateway 30 s for the response. */
 const certainMs = 15_000;
 
+/** Requests for states at the same time. After a change of the owner, all clients ask at once, and would otherwise all run into their timeouts. */
+const maxReads = 16;
+
 /** Reads and follows the states of jobs. A client that waits costs no requests to the nodes while its jobs do not change. */
 export class JobWatches {
   readonly #calls: OwnerCalls;
   readonly #clock: Clock;
   readonly #followers: JobFollowers;
+  readonly #reads = new ReadQueue(maxReads);
 
   /** `subject` is the name of this process. */
   constructor(calls: OwnerCalls, clock: Clock, subject: string) {
@@ -80,10 +85,9 @@ export class JobWatches {
     let unfollow: (() => void) | undefined;
     try {
       while (open.size > 0) {
-        const wanted = (await due.take(signal)).filter((id) => open.has(id));
+        await due.any(signal);
         if (signal?.aborted === true) return;
-        if (wanted.length === 0) continue;
-        const { jobs: statuses } = await this.#calls.callOwner(caller, 'readJobs', { group, ids: wanted });
+        const statuses = await this.#readInTurn(caller, group, () => due.take().filter((id) => open.has(id)));
         for (const status of statuses) {
           const nowMs = this.#clock.monotonicMs();
           if (status.state === 'unknown') missedMs ??= nowMs;
@@ -108,6 +112,17 @@ export class JobWatches {
       unfollow?.();
       due.stop();
     }
+  }
+
+  /** `wanted` is called when the request starts, so that it includes the jobs that have changed meanwhile. */
+  #readInTurn(caller: Caller, group: string, wanted: () => string[]): Promise<readonly JobStatus[]> {
+    const read = async (): Promise<readonly JobStatus[]> => {
+      const ids = wanted();
+      return ids.length === 0 ? [] : (await this.#calls.callOwner(caller, 'readJobs', { group, ids })).jobs;
+    };
+    return new Promise((resolve, reject) =>
+      this.#reads.add(caller.identity.subject, () => read().then(resolve, reject)),
+    );
   }
 }
 
@@ -140,15 +155,17 @@ class DueJobs implements JobListener {
   }
 
   /** Resolves as soon as there are any, or `signal` is aborted. */
-  async take(signal: AbortSignal | undefined): Promise<string[]> {
-    if (this.#due.size === 0 && signal?.aborted !== true) {
-      const { promise, resolve } = Promise.withResolvers<void>();
-      const wake = (): void => resolve();
-      this.#wake = wake;
-      signal?.addEventListener('abort', wake);
-      await promise;
-      signal?.removeEventListener('abort', wake);
-    }
+  async any(signal: AbortSignal | undefined): Promise<void> {
+    if (this.#due.size > 0 || signal?.aborted === true) return;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const wake = (): void => resolve();
+    this.#wake = wake;
+    signal?.addEventListener('abort', wake);
+    await promise;
+    signal?.removeEventListener('abort', wake);
+  }
+
+  take(): string[] {
     const ids = [...this.#due];
     this.#due.clear();
     return ids;

@@ -6,6 +6,7 @@ import type {
 import type { Job } from '@grapevine/shared/contracts/queue-api.ts';
 import { isDeadLetterTopic } from '@grapevine/shared/contracts/queue-headers.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import type { Delivery } from '../core/events.ts';
 import type { JobQuery } from '../core/job-states.ts';
 import { findJob, type JobViews } from './job-statuses.ts';
@@ -17,6 +18,8 @@ import { RecentCancellations } from './recent-cancellations.ts';
 export interface JobControlParts {
   readonly driver: Pick<QueueDriver, 'queues'>;
   readonly views: JobViews;
+  /** Everything that is flushed. */
+  readonly store: KeyValueReader;
   /** Aborted when this node stops. */
   readonly stopping: AbortSignal;
   /** Returns the response of the core, and throws its refusals. */
@@ -82,9 +85,9 @@ export class JobControlRequests implements JobControl {
   }
 
   async #find(group: string, id: string, isVisible: JobFilter): Promise<JobQuery | undefined> {
-    const { driver, views } = this.#parts;
+    const { driver } = this.#parts;
     await this.#requireOwnership(group);
-    const job = findJob(views, group, driver.queues.state(group)?.rules ?? { topics: [group] }, id, isVisible);
+    const job = findJob(this.#parts, group, driver.queues.state(group)?.rules ?? { topics: [group] }, id, isVisible);
     return typeof job === 'string' ? undefined : job;
   }
 

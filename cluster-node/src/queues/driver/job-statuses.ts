@@ -1,6 +1,8 @@
 import type { JobStatus } from '@grapevine/shared/contracts/job-api.ts';
 import { asksForResult, jobAuthorOf, onlyGroupOf } from '@grapevine/shared/contracts/queue-headers.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
+import type { KeyValueReader } from '../../storage/store/key-value.ts';
+import { isHidden } from '../../storage/views/duplicates.ts';
 import type { Views } from '../../storage/views/views.ts';
 import { isSkippedBy } from '../core/job-filter.ts';
 import type { JobQuery, JobState } from '../core/job-states.ts';
@@ -11,7 +13,7 @@ export type JobViews = Pick<Views, 'locate' | 'entry' | 'byIdempotencyKey'>;
 
 /** Finds a job of a group by its id. One that the caller may not see is `unknown`, like a message that is no job of the group. Throws `DataDamage`. */
 export function findJob(
-  views: JobViews,
+  { views, store }: { readonly views: JobViews; readonly store: KeyValueReader },
   group: string,
   { topics, filter }: Pick<GroupRules, 'topics' | 'filter'>,
   id: string,
@@ -25,7 +27,8 @@ export function findJob(
     topics.includes(one.topic) && !isSkippedBy(filter, one) && (onlyGroupOf(one.headers) ?? group) === group;
   if (!isJob(entry) || !isVisible(topics, { topic: entry.topic, author: jobAuthorOf(entry) })) return 'unknown';
   const { author, idempotencyKey } = entry;
-  const first = idempotencyKey === undefined ? undefined : views.byIdempotencyKey(author, idempotencyKey);
+  const isCopy = idempotencyKey !== undefined && isHidden(store, entry);
+  const first = isCopy ? views.byIdempotencyKey(author, idempotencyKey) : undefined;
   if (first === undefined || first.id === id) return queryOf(entry);
   return isJob(first.entry) ? { ...queryOf(entry), original: queryOf(first.entry) } : 'unknown';
 }

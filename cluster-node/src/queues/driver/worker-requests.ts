@@ -143,12 +143,12 @@ export class WorkerRequests implements QueueService {
   }
 
   async readJobs(group: string, ids: readonly string[], isVisible: JobFilter): Promise<JobStatus[]> {
-    const { driver, views } = this.#parts;
+    const { driver } = this.#parts;
     const topics = await this.topicsOf(group);
     const owner = this.#otherOwner(driver.queues.ownerOf(group));
     if (owner !== undefined && driver.hasQuorum) throw notOwner(group, owner);
     const filter = driver.queues.state(group)?.rules.filter;
-    const found = ids.map((id) => ({ id, job: findJob(views, group, { topics, filter }, id, isVisible) }));
+    const found = ids.map((id) => ({ id, job: findJob(this.#parts, group, { topics, filter }, id, isVisible) }));
     const jobs = found.flatMap(({ id, job }) => {
       if (typeof job === 'string') return [];
       for (const place of [job, job.original ?? job]) driver.jobChanges.watch(group, place, id);

@@ -1,7 +1,5 @@
-/** Reads that run at the same time. A few keep nodes busy; more would only make publishes wait behind them. */
-const maxRunning = 4;
-/** One subject leaves room for others, because its tokens can make each of its reads wait at a node. */
-const maxRunningPerSubject = maxRunning - 1;
+/** Reads of pages that run at the same time. A few keep nodes busy; more would only make publishes wait behind them. */
+const maxRunningPages = 4;
 /** Milliseconds after which a read no longer counts as running. It is waiting for data that its node lacks, which others need not do. */
 const maxTurnMs = 1_000;
 
@@ -17,11 +15,16 @@ export class ReadQueue {
   #running = 0;
   /** Reads that have begun so far. */
   started = 0;
+  readonly #maxRunning: number;
+
+  constructor(maxRunning = maxRunningPages) {
+    this.#maxRunning = maxRunning;
+  }
 
   /** The read does not start before the current task has ended. */
   add(subject: string, read: Read): void {
     this.#bySubject.set(subject, (this.#bySubject.get(subject) ?? new Set<Read>()).add(read));
-    if (this.#running < maxRunning) void this.#work();
+    if (this.#running < this.#maxRunning) void this.#work();
   }
 
   async #work(): Promise<void> {
@@ -41,8 +44,9 @@ export class ReadQueue {
   }
 
   #next(): { readonly subject: string; readonly read: Read } | undefined {
+    // One subject leaves room for others, because its tokens can make each of its reads wait at a node.
     const hasRoom = (subject: string): boolean =>
-      this.#subjects.filter((one) => one === subject).length < maxRunningPerSubject;
+      this.#subjects.filter((one) => one === subject).length < this.#maxRunning - 1;
     const turn = this.#bySubject.entries().find(([subject]) => hasRoom(subject));
     if (turn === undefined) return undefined;
     const [subject, reads] = turn;
