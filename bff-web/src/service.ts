@@ -17,7 +17,7 @@ export async function startWebService(config: Config, logger: Logger): Promise<S
   const changes = cluster.followChanges();
   opened.defer(() => changes.stop());
   const figures = new FigureRing();
-  const gateways = new GatewayMetrics([config.bffWeb.gatewayMetrics ?? []].flat(), clock);
+  const gateways = new GatewayMetrics([config.bffWeb.gatewayMetrics ?? []].flat(), clock, config.cell);
   const sampler = new Sampler({ cluster, gateways, clock, ring: figures });
   opened.defer(() => sampler.stop());
   const server = { ...bff, figures, gateways, changes, logger, config: config.bffWeb };

@@ -39,6 +39,8 @@ export type ErrorCode =
   | 'REVOKED'
   | 'SIGNED_OUT'
   | 'FORBIDDEN'
+  | 'UNKNOWN_CELL'
+  | 'WRONG_CELL'
   | 'ADDRESS_REFUSED'
   | 'OPERATION_NOT_ALLOWED'
   | 'NOT_FOUND'

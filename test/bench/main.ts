@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { thisMachine } from '../report/machine.ts';
 import { append } from './append.ts';
+import { cells } from './cells.ts';
 import { gateway } from './gateway.ts';
 import { gossip } from './gossip.ts';
 import { graphql } from './graphql.ts';
@@ -29,6 +30,7 @@ import { visible } from './visible.ts';
 
 const benchmarks: readonly Benchmark[] = [
   append,
+  cells,
   gateway,
   gossip,
   graphql,

@@ -8,6 +8,8 @@ export const commonErrors: readonly ErrorCode[] = [
   'UNAUTHENTICATED',
   'REVOKED',
   'FORBIDDEN',
+  'UNKNOWN_CELL',
+  'WRONG_CELL',
   'ADDRESS_REFUSED',
   'REQUEST_TIMEOUT',
   'HEADERS_TOO_LARGE',

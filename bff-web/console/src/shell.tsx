@@ -11,6 +11,7 @@ import { QueuesPage } from './pages/queues-page.tsx';
 import { RevocationsPage } from './pages/revocations-page.tsx';
 import { TopicPage } from './pages/topic-page.tsx';
 import { TopicsPage } from './pages/topics-page.tsx';
+import { CellMenu } from './parts/cell-menu.tsx';
 import { ConnectionNote } from './parts/connection-note.tsx';
 import { links, type Route, useRoute } from './route.ts';
 
@@ -48,6 +49,7 @@ export function Shell() {
         <a class="brand" href={links.overview}>
           <Mark /> Grapevine
         </a>
+        <CellMenu />
         <nav aria-label="Pages">
           {tabs.map(({ name, href, pages }) => (
             <a key={name} href={href} aria-current={pages.includes(route.page) ? 'page' : undefined}>

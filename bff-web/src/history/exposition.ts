@@ -34,11 +34,13 @@ const labelPattern = /(\w+)="((?:[^"\\]|\\.)*)"/g;
 export class Exposition {
   readonly #series = new Map<string, Series[]>();
 
-  constructor(text: string) {
+  /** With `cell`, the series of other cells are ignored. */
+  constructor(text: string, cell?: string) {
     for (const line of text.split('\n')) {
       const [, name, labels = '', value] = linePattern.exec(line) ?? [];
       if (name === undefined) continue;
       const found = { labels: labelsOf(labels), value: Number(value) };
+      if (cell !== undefined && (found.labels['cell'] ?? cell) !== cell) continue;
       const others = this.#series.get(name);
       if (others === undefined) this.#series.set(name, [found]);
       else others.push(found);

@@ -14,12 +14,14 @@ const reuseMs = 1_000;
 export class GatewayMetrics {
   readonly #urls: readonly string[];
   readonly #clock: Clock;
+  readonly #cell: string | undefined;
   #last: { readonly atMs: number; readonly services: Promise<readonly ServiceReport[]> } | undefined;
 
-  /** `urls` are the metrics endpoints. */
-  constructor(urls: readonly string[], clock: Clock) {
+  /** `urls` are the metrics endpoints. With `cell`, the requests and BFFs of other cells are left out. */
+  constructor(urls: readonly string[], clock: Clock, cell?: string) {
     this.#urls = urls;
     this.#clock = clock;
+    this.#cell = cell;
   }
 
   /** Returns the metrics of the gateways that respond in time. */
@@ -28,7 +30,7 @@ export class GatewayMetrics {
     const limited = signal === undefined ? timeout : AbortSignal.any([signal, timeout]);
     const scrapes = this.#urls.map(async (process) => {
       try {
-        return [{ process, exposed: new Exposition(await fetchText(process, limited)) }];
+        return [{ process, exposed: new Exposition(await fetchText(process, limited), this.#cell) }];
       } catch {
         return [];
       }

@@ -3,6 +3,7 @@ import type { SelectionQueries } from '@grapevine/client/reading/selection.ts';
 import { Subscriptions } from '@grapevine/client/reading/subscriptions.ts';
 import { Api, type Call } from '@grapevine/client/transport/api.ts';
 import { Streams } from '@grapevine/client/transport/streams.ts';
+import { type CellList, cellHeader, cellListSchema, cellsPath } from '@grapevine/shared/contracts/cells.ts';
 import type { Selection } from '@grapevine/shared/contracts/selection.ts';
 import { parseInput } from '@grapevine/shared/http/parse.ts';
 import { z } from 'zod';
@@ -34,9 +35,15 @@ export async function gatewayFor(context: Context, options: TargetOptions): Prom
  */
 export class GatewayClient {
   readonly #target: Target;
+  #hasCells = false;
 
   constructor(target: Target) {
     this.#target = target;
+  }
+
+  /** Returns the gateway's cells; undefined unless an earlier response has shown that it has any. */
+  async cells(): Promise<CellList | undefined> {
+    return this.#hasCells ? await this.get(cellListSchema, cellsPath) : undefined;
   }
 
   async graphql<T>(schema: z.ZodType<T>, query: string, variables: object = {}): Promise<T> {
@@ -83,9 +90,15 @@ export class GatewayClient {
   }
 
   #api(onConnection: (error: Error | undefined) => void = () => undefined): Api {
-    // A redirect would turn a POST into a GET.
-    return new Api({ ...this.#target, onConnection, fetch: (url, init) => fetch(url, { ...init, redirect: 'error' }) });
+    return new Api({ ...this.#target, onConnection, fetch: this.#fetch });
   }
+
+  readonly #fetch: typeof fetch = async (url, init) => {
+    // A redirect would turn a POST into a GET.
+    const response = await fetch(url, { ...init, redirect: 'error' });
+    this.#hasCells = response.headers.has(cellHeader);
+    return response;
+  };
 
   readonly #fail = (error: unknown): never => {
     throw error instanceof Error ? errorForUser(error, this.#target.url) : error;

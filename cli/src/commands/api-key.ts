@@ -42,9 +42,18 @@ Examples:
   addDataDirOption(command);
   command.action(async (options: ApiKeyOptions) => {
     const { key, id, sha256 } = makeApiKey(systemRandom);
-    const { subject, scope, ownScope, ttl, rate } = options;
+    const { subject, scope, ownScope, cell, ttl, rate } = options;
     const expires = ttl === undefined ? undefined : new Date(systemClock.wallMs() + ttl * 1_000).toISOString();
-    const entry: ApiKeyEntry = { id, sha256, subject, scopes: [...scope], ownScopes: ownScope?.slice(), rate, expires };
+    const entry: ApiKeyEntry = {
+      id,
+      sha256,
+      subject,
+      scopes: [...scope],
+      ownScopes: ownScope?.slice(),
+      cell,
+      rate,
+      expires,
+    };
     await addApiKeyEntry(apiKeysFile(dataDirOf(context, options)), entry);
     const output = options.json === true ? JSON.stringify({ key, id, expires: expires ?? null }) : key;
     context.stdout.write(`${output}\n`);

@@ -185,3 +185,43 @@ test('reads files as the services do: in UTF-16, and with numbers in quotes', as
   assert.deepEqual([gateway.port, node.seeds.length], [9443, 2]);
   assert.deepEqual(JSON.parse(await readFile(`${folder.path}/a.test/api-keys.json`, 'utf8')), { keys: [] });
 });
+
+test('cells have their own keys, seeds and voters, and gateways know all of them', async () => {
+  await using folder = await temporaryFolder();
+  const out = folder.path;
+  await init(out, '--cell', 'eu', '--nodes', 'a.test', '--gateways', 'g.test', '--cell-hosts', 'eu.test');
+  const written = await init(out, '--cell', 'us', '--nodes', 'b.test', '--gateways', 'h.test');
+  assert.deepEqual([written['a.test'], written['g.test']], [[], ['edge-us.key', 'grapevine.yaml']]);
+  const { cell, node, bffWeb } = configOf(out, 'b.test');
+  assert.deepEqual([cell, node.queues.voters, bffWeb.seeds], ['us', ['b'], ['https://b.test:7101']]);
+  const read = (path: string) => readFile(`${out}/${path}`, 'utf8');
+  for (const key of ['cluster.key', 'edge.key'])
+    assert.notEqual(await read(`a.test/${key}`), await read(`b.test/${key}`));
+  assert.equal(await read('h.test/edge-eu.key'), await read('a.test/edge.key'));
+  assert.deepEqual(configOf(out, 'h.test').gateway.cells, configOf(out, 'g.test').gateway.cells);
+  assert.equal(new X509Certificate(await read('h.test/tls.pem')).checkHost('eu.test'), 'eu.test');
+
+  const mistakes = [
+    [['--nodes', 'c.test'], /add --cell NAME: a new name, or one of eu, us/],
+    [['--cell', 'us', '--bffs', 'a.test'], /a.test belongs to the cell eu/],
+    [['--cell', 'asia'], /the new cell asia needs --nodes/],
+    [['--gateways', 'a.test'], /gateways need hosts of their own/],
+  ];
+  for (const [flags, message] of mistakes)
+    assert.match((await runCommand(['init', '--out', out, ...flags])).stderr, message);
+  await rm(`${out}/a.test`, { recursive: true });
+  await init(out);
+  assert.deepEqual(Object.keys(configOf(out, 'g.test').gateway.cells), ['us']);
+});
+
+test('an existing cluster becomes the default cell, and keeps its keys', async () => {
+  await using folder = await temporaryFolder();
+  const out = folder.path;
+  await init(out, '--nodes', 'a.test', '--gateways', 'g.test');
+  const early = await runCommand(['init', '--out', out, '--cell', 'us', '--nodes', 'b.test']);
+  assert.match(early.stderr, /Give it a name first/);
+  assert.deepEqual((await init(out, '--cell', 'eu'))['a.test'], ['grapevine.yaml']);
+  await init(out, '--cell', 'us', '--nodes', 'b.test');
+  const { eu, us } = configOf(out, 'g.test').gateway.cells;
+  assert.deepEqual([eu.default, eu.upstreams.web, us.default], [true, ['https://a.test:8081'], false]);
+});

@@ -7,11 +7,13 @@ import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import { type Command, InvalidArgumentError } from 'commander';
 import { CommandError } from '../command-error.ts';
 import type { Context } from '../context.ts';
+import { type Hosts, operatorFileOf } from '../deployment/cells.ts';
 import type { Role } from '../deployment/host-config.ts';
-import type { DeploymentReport, HostReport, Hosts } from '../deployment/write-deployment.ts';
+import type { DeploymentReport, HostReport } from '../deployment/write-deployment.ts';
 import { writePrivateFile } from '../files/private-file.ts';
 import { printableJson } from '../terminal/printable.ts';
 import { table } from '../terminal/table.ts';
+import { parseCell } from '../tokens/principal-options.ts';
 import { signToken } from '../tokens/sign-token.ts';
 import { readTokenKey } from '../tokens/token-keys.ts';
 import { programName } from '../typed-command.ts';
@@ -37,8 +39,14 @@ export function addInit(program: Command, context: Context): void {
     .option('--nodes <hosts>', 'hosts that store messages: names or IP addresses, separated by commas', parseHosts)
     .option('--bffs <hosts>', "hosts of the BFFs (default for a new deployment: the nodes' hosts)", parseHosts)
     .option('--gateways <hosts>', "hosts of gateways (default for a new deployment: the BFFs' hosts)", parseHosts)
+    .option(
+      '--cell <name>',
+      'cell of these nodes and BFFs: one of several clusters behind the same gateways',
+      parseCell,
+    )
+    .option('--cell-hosts <hosts>', 'host names at which gateways serve only this cell', parseHosts)
     .option('--out <folder>', 'folder of the deployment', 'deployment')
-    .option('--json', 'print {"hosts": [{"host", "roles", "written"}], "gateway"}')
+    .option('--json', 'print {"hosts": [{"host", "cell", "roles", "written"}], "gateway"}')
     .addHelpText(
       'after',
       `
@@ -46,12 +54,14 @@ Run it again to add hosts: existing keys and your changes to configurations are 
 Examples:
   grapevine init --nodes a.example,b.example
   grapevine init --nodes a.example,b.example,c.example --bffs d.example,e.example --gateways f.example,g.example
-  grapevine init --nodes h.example        adds a node`,
+  grapevine init --nodes h.example        adds a node
+  grapevine init --cell eu --nodes a.example,b.example --gateways g.example
+  grapevine init --cell us --nodes c.example,d.example        adds a cell`,
     )
     .action(async (options: InitOptions) => {
       const folder = resolve(context.host.cwd(), options.out);
       const report = await write(folder, options);
-      if (report.gateway !== undefined) await writeOperatorFile(folder, report.gateway);
+      for (const cell of clustersIn(report)) await writeOperatorFile(folder, report, cell);
       const output = options.json === true ? printableJson(report) : describe(report, options.out, context);
       context.stdout.write(`${output}\n`);
     });
@@ -69,10 +79,19 @@ async function write(folder: string, hosts: Hosts): Promise<DeploymentReport> {
   }
 }
 
-/** Writes a file that a shell reads to use the deployment's gateway as an operator. */
-async function writeOperatorFile(folder: string, gateway: string): Promise<void> {
+/** Returns the names of the cells; the only cluster of a deployment without cells has none. */
+function clustersIn({ hosts }: DeploymentReport): readonly (string | undefined)[] {
+  return [...new Set(hosts.flatMap(({ cell, roles }) => (roles.includes('node') ? [cell] : [])))];
+}
+
+/** Writes a file that a shell reads to use the deployment's gateway as an operator, if there is a gateway. */
+async function writeOperatorFile(folder: string, { hosts, gateway }: DeploymentReport, cell?: string): Promise<void> {
+  const host = hosts.find(({ roles }) => roles.includes('gateway'))?.host;
+  if (gateway === undefined) return;
+  const { cellClaim } = loadConfig({ file: `${folder}/${host}/grapevine.yaml`, environment: {} }).gateway;
+  const others = cell === undefined ? {} : { [cellClaim]: cell };
   const { issuer, audience } = loadConfig({ environment: {} }).gateway.auth;
-  const claims = { subject: 'operator', scopes, ttlSeconds: tokenSeconds, issuer, audience };
+  const claims = { subject: 'operator', scopes, ttlSeconds: tokenSeconds, issuer, audience, others };
   const key = await readTokenKey(`${folder}/secrets`, 'EdDSA');
   const token = await signToken(claims, 'EdDSA', key, systemClock, systemRandom);
   const variables = {
@@ -83,14 +102,22 @@ async function writeOperatorFile(folder: string, gateway: string): Promise<void>
   const lines = Object.entries(variables).map(
     ([name, value]) => `export ${name}='${value.replaceAll("'", "'\\''")}'\n`,
   );
-  await writePrivateFile(`${folder}/operator.env`, lines.join(''));
+  await writePrivateFile(`${folder}/${operatorFileOf(cell)}`, lines.join(''));
 }
 
-function describe({ hosts, gateway }: DeploymentReport, out: string, { host, stdout }: Context): string {
+function describe(report: DeploymentReport, out: string, { host, stdout }: Context): string {
+  const { hosts, gateway } = report;
+  const [first] = clustersIn(report);
+  const ifCells = (text: string): string[] => (first === undefined ? [] : [text]);
   const program = programName(host);
-  const rows = hosts.map((one) => [one.host, one.roles.flatMap((role) => servicesOf[role]).join(' '), changesOf(one)]);
-  const check = gateway === undefined ? '' : `\nWhen all run: . ${out}/operator.env && ${program} status`;
-  return `${table([['HOST', 'SERVICES', 'FILES'], ...rows], stdout.columns)}
+  const rows = hosts.map((one) => [
+    one.host,
+    ...ifCells(one.cell ?? '-'),
+    one.roles.flatMap((role) => servicesOf[role]).join(' '),
+    changesOf(one),
+  ]);
+  const check = gateway === undefined ? '' : `\nWhen all run: . ${out}/${operatorFileOf(first)} && ${program} status`;
+  return `${table([['HOST', ...ifCells('CELL'), 'SERVICES', 'FILES'], ...rows], stdout.columns)}
 
 Copy the files in ${out}/HOST to a folder of each host, and start its services there: ${program} SERVICE --config FOLDER${check}`;
 }

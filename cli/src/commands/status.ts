@@ -1,3 +1,4 @@
+import type { CellList } from '@grapevine/shared/contracts/cells.ts';
 import { hashSchema, originSchema } from '@grapevine/shared/contracts/identifiers.ts';
 import { type CatchUp, catchUpSchema, memberStateSchema } from '@grapevine/shared/contracts/node-api.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
@@ -59,7 +60,7 @@ const statusSchema = z.object({
     pairs: z.array(z.object({ a: z.string(), b: z.string(), state: z.string(), by: z.int() })),
   }),
 });
-type Status = z.infer<typeof statusSchema>;
+type Status = z.infer<typeof statusSchema> & Partial<CellList>;
 type Verdict = Status['consistency']['verdict'];
 
 const query = `{
@@ -83,8 +84,8 @@ const shownRootDigits = 16;
 export function addStatus(program: Command, context: Context, setExitCode: SetExitCode): void {
   const command = program
     .command('status')
-    .description('Check whether all replicas agree.')
-    .option('--json', 'print {"verdict", "nodes", "pairs", "services"}')
+    .description("Check whether all replicas agree. With cells: those of the token's cell.")
+    .option('--json', 'print {"verdict", "nodes", "pairs", "services"}, and with cells {"cell", "cells"}')
     .option('--watch [seconds]', `repeat every so many seconds (default: ${defaultWatchSeconds}) until Ctrl-C`)
     .addHelpText(
       'after',
@@ -113,16 +114,17 @@ Examples:
 }
 
 async function fetchStatus(client: GatewayClient): Promise<Status> {
-  return (await client.graphql(z.object({ cluster: statusSchema }), query)).cluster;
+  const { cluster } = await client.graphql(z.object({ cluster: statusSchema }), query);
+  return { ...cluster, ...(await client.cells()) };
 }
 
 function snapshotOf(status: Status, paint: Painter, width: number | undefined): Snapshot {
-  const { nodes, services, consistency } = status;
+  const { nodes, services, consistency, cell, cells } = status;
   const { verdict, pairs } = consistency;
   return {
     headline: headline(status, paint),
     text: describe(status, paint, width),
-    json: printableJson({ verdict, nodes, pairs, services }),
+    json: printableJson({ verdict, nodes, pairs, services, cell, cells }),
     exitCode: exitCodeByVerdict[verdict],
   };
 }
@@ -158,10 +160,23 @@ function describe(status: Status, paint: Painter, width: number | undefined): st
     ...(versions.length === 0 ? [] : ['', ...versions]),
     ...(catchUps.length === 0 ? [] : ['', ...catchUps]),
     ...(differing.length === 0 ? [] : ['', ...differing]),
+    ...(status.cells === undefined ? [] : ['', cellTable(status, width)]),
   ].join('\n');
 }
 
-function headline({ nodes, consistency }: Status, { green, yellow, red }: Painter): string {
+/** The cells as the gateway sees them. Whether the replicas of another one agree takes a token of that cell. */
+function cellTable({ cell, cells = [] }: Status, width: number | undefined): string {
+  const rows = cells.map(({ name, status, hosts }) =>
+    [name === cell ? `${name} (above)` : name, status, hosts.join(' ') || '-'].map(printableLine),
+  );
+  return table([['cell', 'state', 'hosts'], ...rows], width);
+}
+
+function headline(status: Status, paint: Painter): string {
+  return `${status.cell === undefined ? '' : `cell ${printableLine(status.cell)}: `}${verdictLine(status, paint)}`;
+}
+
+function verdictLine({ nodes, consistency }: Status, { green, yellow, red }: Painter): string {
   const count = nodes.length;
   const blocked = nodes.filter(({ reachable, trouble }) => reachable && trouble !== null).map(({ name }) => name);
   switch (consistency.verdict) {

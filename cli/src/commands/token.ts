@@ -28,7 +28,7 @@ export function addToken(program: Command, context: Context): void {
     )
     .addOption(new Option('--alg <algorithm>', 'signature algorithm').choices([...tokenAlgorithms]).default('EdDSA'))
     .option('--claim <name=text>', 'a further claim; can be repeated', addClaim)
-    .option('--config <file>', 'configuration file, for issuer and audience')
+    .option('--config <file>', 'configuration file, for issuer, audience and the claim of cells')
     .option('--json', 'print {"token", "expiresInSeconds"}')
     .addHelpText(
       'after',
@@ -41,10 +41,12 @@ Examples:
     );
   addDataDirOption(command);
   command.action(async (options: TokenOptions) => {
-    const { issuer, audience } = loadConfig({ file: options.config, environment: context.host.env }).gateway.auth;
+    const { auth, cellClaim } = loadConfig({ file: options.config, environment: context.host.env }).gateway;
+    const { issuer, audience } = auth;
     const key = await readTokenKey(secretsDir(dataDirOf(context, options)), options.alg);
-    const { subject, scope, ownScope = [], claim, ttl, alg } = options;
-    const claims = { subject, scopes: [...scope, ...ownScope], ttlSeconds: ttl, issuer, audience, others: claim };
+    const { subject, scope, ownScope = [], claim, cell, ttl, alg } = options;
+    const others = { ...claim, ...(cell && { [cellClaim]: cell }) };
+    const claims = { subject, scopes: [...scope, ...ownScope], ttlSeconds: ttl, issuer, audience, others };
     const token = await signToken(claims, alg, key, systemClock, systemRandom);
     context.stdout.write(`${options.json === true ? JSON.stringify({ token, expiresInSeconds: ttl }) : token}\n`);
   });

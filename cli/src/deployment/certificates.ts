@@ -52,12 +52,12 @@ export class CertificateAuthority {
   }
 
   /**
-   * Makes sure that `dir` has a certificate of this authority for `host` (`tls.pem` and `tls.key`) that is valid for at
+   * Makes sure that `dir` has a certificate of this authority for all `hosts` (`tls.pem` and `tls.key`) that is valid for at
    * least 275 more days. Returns false if it had one already.
    */
-  async ensureCertificate(dir: string, host: string): Promise<boolean> {
+  async ensureCertificate(dir: string, hosts: readonly string[]): Promise<boolean> {
     const [pem, keyPem] = [await readIfExists(`${dir}/tls.pem`), await readIfExists(`${dir}/tls.key`)];
-    if (pem !== undefined && keyPem !== undefined && this.#isUsable(new Certificate(pem), host)) return false;
+    if (pem !== undefined && keyPem !== undefined && this.#isUsable(new Certificate(pem), hosts)) return false;
     const { privateKey, publicKey } = await crypto.subtle.generateKey(algorithm, true, ['sign', 'verify']);
     const authority = new X509Certificate(this.pem);
     const certificate = await X509CertificateGenerator.create({
@@ -68,7 +68,9 @@ export class CertificateAuthority {
       signingAlgorithm: algorithm,
       ...validity(this.#clock, hostDays),
       extensions: [
-        new SubjectAlternativeNameExtension([{ type: isIP(host) === 0 ? 'dns' : 'ip', value: host }]),
+        new SubjectAlternativeNameExtension(
+          hosts.map((value) => ({ type: isIP(value) === 0 ? 'dns' : 'ip', value }) as const),
+        ),
         // Every host is a server for some of the others and a client of the rest.
         new ExtendedKeyUsageExtension([ExtendedKeyUsage.serverAuth, ExtendedKeyUsage.clientAuth]),
         await AuthorityKeyIdentifierExtension.create(authority),
@@ -79,11 +81,12 @@ export class CertificateAuthority {
     return true;
   }
 
-  #isUsable(certificate: Certificate, host: string): boolean {
-    const isForHost = isIP(host) === 0 ? certificate.checkHost(host) : certificate.checkIP(host);
+  #isUsable(certificate: Certificate, hosts: readonly string[]): boolean {
+    const isFor = (host: string): boolean =>
+      (isIP(host) === 0 ? certificate.checkHost(host.replace(/^\*/, 'any')) : certificate.checkIP(host)) !== undefined;
     const remainingMs = certificate.validToDate.getTime() - this.#clock.wallMs();
     const { publicKey } = new Certificate(this.pem);
-    return isForHost !== undefined && remainingMs > renewBeforeDays * dayMs && certificate.verify(publicKey);
+    return hosts.every(isFor) && remainingMs > renewBeforeDays * dayMs && certificate.verify(publicKey);
   }
 }
 

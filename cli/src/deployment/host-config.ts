@@ -2,7 +2,7 @@ import { isIP } from 'node:net';
 import { loadConfig } from '@grapevine/shared/config/load.ts';
 import type { Config } from '@grapevine/shared/config/schema.ts';
 import { parseYaml } from '@grapevine/shared/files/parse-yaml.ts';
-import { Document, isSeq } from 'yaml';
+import { Document, isMap, isSeq } from 'yaml';
 
 /** What a host runs. A host can have several roles. */
 export const roles = ['node', 'bff', 'gateway'] as const;
@@ -39,6 +39,11 @@ export interface Addresses {
   readonly service: readonly string[];
 }
 
+/** Returns the file in which a gateway has the edge key of a cell. */
+export function edgeKeyFileOf(cell: string): string {
+  return `edge-${cell}.key`;
+}
+
 /** The `grapevine.yaml` of one host, with the comments and options that its users added. */
 export class HostConfig {
   readonly host: string;
@@ -71,6 +76,18 @@ export class HostConfig {
     return roles.filter((role) => sections[role].some((section) => this.#document.has(section)));
   }
 
+  /** The cell of its node and BFFs. */
+  get cell(): string | undefined {
+    const cell = this.#document.get('cell');
+    return typeof cell === 'string' ? cell : undefined;
+  }
+
+  /** `gateway.cells` as it is written; empty if there are none. */
+  get writtenCells(): Readonly<Record<string, { readonly edgeKeyFile?: string }>> {
+    const found = this.#document.getIn(['gateway', 'cells']);
+    return isMap(found) ? found.toJS(this.#document) : {};
+  }
+
   /** Whether the host runs the BFF for services. Hosts of earlier releases have only the other two. */
   get hasServiceBff(): boolean {
     return this.#document.has('bffService');
@@ -98,11 +115,15 @@ export class HostConfig {
         ...(isShared ? { workers: 1 } : {}),
         tls: { certFile: tls.certFile, keyFile: tls.keyFile },
         auth: { jwksFile: 'jwks.json', apiKeysFile: 'api-keys.json', revocationsFile: 'revoked.json' },
-        // Valid lists, which `connect` replaces.
+        // Valid lists, which are replaced before the file is written.
         upstreamTls: tls,
         upstreams: { web: ['http://127.0.0.1:8081'], mobile: ['http://127.0.0.1:8082'] },
       });
     }
+  }
+
+  joinCell(cell: string): void {
+    if (this.cell !== cell) this.#set(['cell'], cell);
   }
 
   /** Sets the nodes that vote on the owners of work queues, if the host has a node without this setting. */
@@ -111,19 +132,49 @@ export class HostConfig {
     if (this.#document.has('node') && !this.#document.hasIn(path)) this.#set(path, names);
   }
 
-  /** Updates the addresses of other hosts. Discovery by DNS or from a file stays as it is. */
-  connect({ gossip, nodes, web, mobile, service }: Addresses): void {
+  /** Updates the addresses of the nodes of its cluster. Here and for BFFs, discovery by DNS or from a file stays as it is. */
+  connectNodes({ gossip, nodes }: Addresses): void {
     this.#setSeeds(['node', 'seeds'], gossip);
     this.#setSeeds(['bffWeb', 'seeds'], nodes);
     this.#setSeeds(['bffMobile', 'seeds'], nodes);
     this.#setSeeds(['bffService', 'seeds'], nodes);
-    // Gateways discover no BFFs, so their lists must be complete.
-    this.#setList(['gateway', 'upstreams', 'web'], web);
-    this.#setList(['gateway', 'upstreams', 'mobile'], mobile);
-    if (service.length === 0) return;
-    const path = ['gateway', 'upstreams', 'service'];
-    if (this.#document.has('gateway') && !this.#document.hasIn(path)) this.#set(path, service);
-    else this.#setList(path, service);
+  }
+
+  /** Updates the BFFs of a gateway: those of `cell`, or of its only cluster. Gateways discover none, so their lists must be complete. */
+  connectBffs({ web, mobile, service }: Addresses, cell: string | undefined): void {
+    const upstreams = cell === undefined ? ['gateway', 'upstreams'] : ['gateway', 'cells', cell, 'upstreams'];
+    for (const [name, urls] of Object.entries({ web, mobile, service })) {
+      const path = [...upstreams, name];
+      if (urls.length === 0) continue;
+      if (this.#document.hasIn(path)) this.#setList(path, urls);
+      else if (cell !== undefined || name === 'service') this.#set(path, urls);
+    }
+  }
+
+  /**
+   * Gives a gateway these cells instead of its only cluster, and removes the cells that an earlier run has written. New ones get the options
+   * in `known`, which are those of another gateway.
+   */
+  setCells(names: readonly string[], known: HostConfig['writtenCells']): void {
+    const written = this.writtenCells;
+    for (const [name, { edgeKeyFile }] of Object.entries(written)) {
+      if (!names.includes(name) && edgeKeyFile === edgeKeyFileOf(name)) this.#delete(['gateway', 'cells', name]);
+    }
+    for (const name of names.filter((one) => !Object.hasOwn(written, one))) {
+      const options = Object.hasOwn(known, name) ? known[name] : {};
+      this.#set(['gateway', 'cells', name], { ...options, edgeKeyFile: edgeKeyFileOf(name) });
+    }
+    for (const name of ['web', 'mobile', 'service']) this.#delete(['gateway', 'upstreams', name]);
+    const others = this.#document.getIn(['gateway', 'upstreams']);
+    if (isMap(others) && others.items.length === 0) this.#delete(['gateway', 'upstreams']);
+  }
+
+  setCellOption(cell: string, option: 'hosts' | 'default', value: unknown): void {
+    this.#set(['gateway', 'cells', cell, option], value);
+  }
+
+  #delete(path: readonly string[]): void {
+    if (this.#document.hasIn(path) && this.#document.deleteIn(path)) this.#text = undefined;
   }
 
   #setSeeds(path: readonly string[], all: readonly string[]): void {

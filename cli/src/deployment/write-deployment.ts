@@ -12,10 +12,11 @@ import { CommandError } from '../command-error.ts';
 import { readKeyFile } from '../files/key-files.ts';
 import { writePrivateFile } from '../files/private-file.ts';
 import { readIfExists } from '../files/read-if-exists.ts';
-import { makeMissingSecrets } from '../supervisor/secrets.ts';
+import { makeMissingSecrets, makeMissingSharedKeys, sharedKeyFiles } from '../supervisor/secrets.ts';
 import { chooseVoters } from '../voters.ts';
+import { checkCell, clustersOf, type Hosts, operatorFileOf, requireSeparateCells } from './cells.ts';
 import { CertificateAuthority } from './certificates.ts';
-import { type Addresses, HostConfig, type Role, roles } from './host-config.ts';
+import { type Addresses, edgeKeyFileOf, HostConfig, type Role, roles } from './host-config.ts';
 
 /** Shared secrets that each role needs, copied from the folder `secrets`. */
 const secretsOf: Readonly<Record<Role, readonly string[]>> = {
@@ -24,16 +25,6 @@ const secretsOf: Readonly<Record<Role, readonly string[]>> = {
   gateway: ['edge.key', 'jwks.json', 'api-keys.json', 'revoked.json', 'ca.pem'],
 };
 const configFile = 'grapevine.yaml';
-
-/**
- * Hosts to add, as names or IP addresses. In a new deployment, all hosts with nodes also get BFFs by default, and all
- * hosts with BFFs a gateway.
- */
-export interface Hosts {
-  readonly nodes?: readonly string[];
-  readonly bffs?: readonly string[];
-  readonly gateways?: readonly string[];
-}
 
 export interface DeploymentOptions {
   /** Absolute path. */
@@ -45,6 +36,7 @@ export interface DeploymentOptions {
 
 export interface HostReport {
   readonly host: string;
+  readonly cell: string | undefined;
   readonly roles: readonly Role[];
   /** Files that this run wrote; empty if the host has everything already. */
   readonly written: readonly string[];
@@ -64,37 +56,87 @@ export interface DeploymentReport {
 export async function writeDeployment(options: DeploymentOptions): Promise<DeploymentReport> {
   const { folder, clock, random } = options;
   const configs = await readConfigs(folder);
-  addHosts(configs, options.hosts);
-  const addresses = addressesOf(configs);
-  const voters = votersOf(configs);
-  requireComplete(configs, addresses);
-  for (const config of configs) {
-    config.connect(addresses);
-    config.setVoters(voters);
-  }
+  const isAdopted = checkCell(configs, options.hosts);
+  addHosts(configs, options.hosts, isAdopted);
+  requireSeparateCells(configs);
+  const cells = [...clustersOf(configs).keys()].filter((cell) => cell !== undefined);
+  const gateways = configs.filter(({ roles }) => roles.includes('gateway'));
+  if (cells.length > 0) writeCells(gateways, cells, options.hosts, isAdopted);
+  connectHosts(configs, gateways);
   for (const { host, text } of configs) loadConfig({ file: `${folder}/${host}/${configFile}`, text, environment: {} });
   makeFolder(folder);
-  ignoreInGit(folder, ['/secrets/', '/operator.env', ...configs.map(({ host }) => `/${host}/`)]);
+  const operatorFiles = [undefined, ...cells].map((cell) => `/${operatorFileOf(cell)}`);
+  ignoreInGit(folder, ['/secrets/', ...operatorFiles, ...configs.map(({ host }) => `/${host}/`)]);
   const secrets = `${folder}/secrets`;
   await makeMissingSecrets(secrets, random);
+  for (const cell of cells) await makeCellKeys(secrets, cell, isAdopted, random);
   const authority = await CertificateAuthority.open(secrets, clock);
   const texts = new Map<string, string>();
-  for (const name of new Set(Object.values(secretsOf).flat())) texts.set(name, await readKeyFile(`${secrets}/${name}`));
+  for (const path of new Set(configs.flatMap((config) => [...secretsFor(config, cells).values()]))) {
+    texts.set(path, await readKeyFile(`${secrets}/${path}`));
+  }
   const hosts: HostReport[] = [];
   for (const config of configs) {
     const dir = `${folder}/${config.host}`;
     makeFolder(dir);
-    const written = (await authority.ensureCertificate(dir, config.host)) ? ['tls.pem', 'tls.key'] : [];
-    for (const [name, text] of texts) {
-      const isNeeded = config.roles.some((role) => secretsOf[role].includes(name));
-      if (isNeeded && (await writeIfChanged(`${dir}/${name}`, text))) written.push(name);
+    const names = [config.host, ...Object.values(config.config.gateway.cells).flatMap((cell) => cell.hosts)];
+    const written = (await authority.ensureCertificate(dir, names)) ? ['tls.pem', 'tls.key'] : [];
+    for (const [name, path] of secretsFor(config, cells)) {
+      if (await writeIfChanged(`${dir}/${name}`, texts.get(path) ?? '')) written.push(name);
     }
     // Written last: a folder without this file is not a host yet, and the next run completes it.
     if (config.isChanged && (await writeIfChanged(`${dir}/${configFile}`, config.text))) written.push(configFile);
-    hosts.push({ host: config.host, roles: config.roles, written });
+    hosts.push({ host: config.host, cell: config.cell, roles: config.roles, written });
   }
-  const gateway = configs.find(({ roles }) => roles.includes('gateway'));
+  const [gateway] = gateways;
   return { hosts, gateway: gateway && urlOf(gateway, 'https', gateway.config.gateway.port) };
+}
+
+/** Returns the secrets that a host needs: their paths in the folder `secrets`, by their names at the host. */
+function secretsFor({ roles, cell }: HostConfig, cells: readonly string[]): ReadonlyMap<string, string> {
+  const isNeeded = (name: string): boolean => roles.some((role) => secretsOf[role].includes(name));
+  const pathOf = (name: string): string =>
+    cell !== undefined && sharedKeyFiles.includes(name) ? `cells/${cell}/${name}` : name;
+  const names = Object.values(secretsOf).flat().filter(isNeeded);
+  const paths = new Map(names.map((name) => [name, pathOf(name)]));
+  if (roles.includes('gateway')) for (const one of cells) paths.set(edgeKeyFileOf(one), `cells/${one}/edge.key`);
+  return paths;
+}
+
+/** A cluster that becomes a cell keeps its keys. */
+async function makeCellKeys(secrets: string, cell: string, isAdopted: boolean, random: Random): Promise<void> {
+  const dir = `${secrets}/cells/${cell}`;
+  await makeMissingSharedKeys(dir, random);
+  if (!isAdopted) return;
+  for (const name of sharedKeyFiles) await writePrivateFile(`${dir}/${name}`, await readKeyFile(`${secrets}/${name}`));
+}
+
+function writeCells(gateways: readonly HostConfig[], cells: readonly string[], hosts: Hosts, isAdopted: boolean): void {
+  const known = Object.assign({}, ...gateways.map(({ writtenCells }) => writtenCells));
+  const { cell, cellHosts } = hosts;
+  if (gateways.length === 0 && (cellHosts !== undefined || isAdopted)) throw new CommandError('add --gateways HOST.');
+  for (const gateway of gateways) {
+    gateway.setCells(cells, known);
+    if (cell === undefined) continue;
+    if (cellHosts !== undefined) gateway.setCellOption(cell, 'hosts', cellHosts);
+    // Its clients have credentials that name no cell.
+    if (isAdopted) gateway.setCellOption(cell, 'default', true);
+  }
+}
+
+function connectHosts(configs: readonly HostConfig[], gateways: readonly HostConfig[]): void {
+  const clusters = clustersOf(configs);
+  if (clusters.size === 0) throw new CommandError('a deployment needs at least one node; add --nodes HOST.');
+  for (const [cell, members] of clusters) {
+    const addresses = addressesOf(members);
+    const voters = votersOf(members);
+    requireComplete(cell, addresses, gateways.length > 0);
+    for (const member of members) {
+      member.connectNodes(addresses);
+      member.setVoters(voters);
+    }
+    for (const gateway of gateways) gateway.connectBffs(addresses, cell);
+  }
 }
 
 /** Returns the configurations of the hosts that have a folder. Throws `CONFIG_INVALID` for an invalid one. */
@@ -109,10 +151,13 @@ async function readConfigs(folder: string): Promise<HostConfig[]> {
   return configs;
 }
 
-function addHosts(configs: HostConfig[], { nodes = [], ...others }: Hosts): void {
-  const isNew = configs.length === 0;
+/** In a new cluster, all hosts with nodes also get BFFs by default. Without cells, all hosts with BFFs get a gateway. */
+function addHosts(configs: HostConfig[], { nodes = [], cell, ...others }: Hosts, isAdopted: boolean): void {
+  const clusters = clustersOf(configs);
+  if (isAdopted && cell !== undefined) for (const member of clusters.get(undefined) ?? []) member.joinCell(cell);
+  const isNew = cell === undefined ? configs.length === 0 : !clusters.has(cell);
   const bffs = others.bffs ?? (isNew ? nodes : []);
-  const gateways = others.gateways ?? (isNew ? bffs : []);
+  const gateways = others.gateways ?? (isNew && cell === undefined ? bffs : []);
   const hosts = { node: nodes, bff: bffs, gateway: gateways };
   const names = new Set(configs.filter(({ roles }) => roles.includes('node')).map(({ config }) => config.node.name));
   for (const role of roles) {
@@ -124,6 +169,7 @@ function addHosts(configs: HostConfig[], { nodes = [], ...others }: Hosts): void
       }
       const name = nodeNameOf(host, names);
       if (role === 'node') names.add(name);
+      if (cell !== undefined && role !== 'gateway') config.joinCell(cell);
       config.addRole(role, name);
     }
   }
@@ -157,10 +203,11 @@ function votersOf(configs: readonly HostConfig[]): readonly string[] {
   );
 }
 
-function requireComplete(configs: readonly HostConfig[], { nodes, web }: Addresses): void {
-  if (nodes.length === 0) throw new CommandError('a deployment needs at least one node; add --nodes HOST.');
-  if (web.length === 0 && configs.some(({ roles }) => roles.includes('gateway'))) {
-    throw new CommandError('gateways need at least one host with BFFs; add --bffs HOST.');
+function requireComplete(cell: string | undefined, { nodes, web }: Addresses, hasGateways: boolean): void {
+  const [whole, flag] = cell === undefined ? ['a deployment', ''] : [`the cell ${cell}`, `--cell ${cell} `];
+  if (nodes.length === 0) throw new CommandError(`${whole} needs at least one node; add ${flag}--nodes HOST.`);
+  if (web.length === 0 && hasGateways) {
+    throw new CommandError(`gateways need at least one host with BFFs; add ${flag}--bffs HOST.`);
   }
 }
 

@@ -7,6 +7,7 @@ import { makeTokenKeys } from '../tokens/token-keys.ts';
 
 /** Length of a shared key in bytes: the key length of the ciphers and MACs that use it. */
 const sharedKeyBytes = 32;
+export const sharedKeyFiles: readonly string[] = ['cluster.key', 'edge.key'];
 
 /** Lists that are created empty, so that the gateway can watch them from its start. */
 const emptyLists = {
@@ -20,17 +21,22 @@ const emptyLists = {
  * them would stop working.
  */
 export async function makeMissingSecrets(dir: string, random: Random): Promise<void> {
-  makeFolder(dir);
-  await chmod(dir, 0o700);
-  for (const name of ['cluster.key', 'edge.key']) {
-    if (await isMissing(`${dir}/${name}`)) {
-      await writePrivateFile(`${dir}/${name}`, `${toBase64Url(random.bytes(sharedKeyBytes))}\n`);
-    }
-  }
+  await makeMissingSharedKeys(dir, random);
   for (const [name, content] of Object.entries(emptyLists)) {
     if (await isMissing(`${dir}/${name}`)) await writePrivateFile(`${dir}/${name}`, `${JSON.stringify(content)}\n`);
   }
   if (await isMissing(`${dir}/jwks.json`)) await makeTokenKeys(dir, random);
+}
+
+/** Creates the keys of which each cell has its own. */
+export async function makeMissingSharedKeys(dir: string, random: Random): Promise<void> {
+  makeFolder(dir);
+  await chmod(dir, 0o700);
+  for (const name of sharedKeyFiles) {
+    if (await isMissing(`${dir}/${name}`)) {
+      await writePrivateFile(`${dir}/${name}`, `${toBase64Url(random.bytes(sharedKeyBytes))}\n`);
+    }
+  }
 }
 
 async function isMissing(path: string): Promise<boolean> {

@@ -1,3 +1,4 @@
+import { cellName } from '@grapevine/shared/config/fields.ts';
 import { maxOwnScopes } from '@grapevine/shared/identity/api-key.ts';
 import { isOwnScope } from '@grapevine/shared/identity/own-scopes.ts';
 import { type GrantedScope, isGrantedScope, maxScopesLength, scopes } from '@grapevine/shared/identity/scopes.ts';
@@ -10,6 +11,7 @@ export interface PrincipalOptions {
   readonly scope: readonly GrantedScope[];
   readonly ownScope?: readonly string[];
   readonly subject: string;
+  readonly cell?: string;
 }
 
 export function addPrincipalOptions(command: Command): Command {
@@ -30,6 +32,7 @@ export function addPrincipalOptions(command: Command): Command {
         .argParser(parseOwnScopes)
         .implies({ scope: [] }),
     )
+    .option('--cell <name>', 'the only cell in which it is valid, if the gateway has cells', parseCell)
     .option('--subject <name>', 'principal; becomes the author of what it publishes', parseSubject, 'cli');
 }
 
@@ -56,6 +59,11 @@ function parseOwnScopes(text: string): string[] {
   throw new InvalidArgumentError(
     `Expected 1 to ${maxOwnScopes} scopes such as orders:read. Those of Grapevine go into --scope.`,
   );
+}
+
+export function parseCell(text: string): string {
+  if (cellName.safeParse(text).success) return text;
+  throw new InvalidArgumentError('Expected a letter and up to 31 of a-z 0-9 -.');
 }
 
 /** 1 to 256 characters, the limit of the identity header. */

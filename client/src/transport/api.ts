@@ -12,7 +12,7 @@ export const graphqlPath = '/web/graphql';
 const refusedLaterMs = 1_000;
 
 /** After these errors, a call may succeed with a new token. */
-const refusals: readonly string[] = ['UNAUTHENTICATED', 'REVOKED', 'SIGNED_OUT'];
+const refusals: readonly string[] = ['UNAUTHENTICATED', 'REVOKED', 'SIGNED_OUT', 'UNKNOWN_CELL', 'WRONG_CELL'];
 
 export interface ApiOptions {
   /** Address of the gateway, such as `https://grapevine.example.org`. */

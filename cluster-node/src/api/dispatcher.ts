@@ -11,6 +11,7 @@ import type { NodeFacade } from '../node-facade.ts';
 import { verifyCaller } from './authorize.ts';
 import { BodyBudget } from './body-budget.ts';
 import { awaitConsistency, type Consistency } from './consistency.ts';
+import { rejectOtherCells } from './other-cells.ts';
 import { resource, sendJson } from './routing.ts';
 
 /** A request in progress. A handler may set the status and headers of `response`. */
@@ -41,6 +42,8 @@ export interface DispatcherOptions {
   readonly verifier: IdentityVerifier;
   /** Largest message body in bytes. */
   readonly maxBodyBytes: number;
+  /** The name of the cluster, if it is one of several cells. */
+  readonly cell?: string | undefined;
 }
 
 const noQuery = z.strictObject({});
@@ -49,7 +52,7 @@ const noQuery = z.strictObject({});
 export function routeOperations(
   router: Router,
   handlers: Partial<Handlers<OperationName>>,
-  { service, verifier, maxBodyBytes }: DispatcherOptions,
+  { service, verifier, maxBodyBytes, cell }: DispatcherOptions,
 ): void {
   const budget = new BodyBudget();
   const readBody = ({ maxBytes }: Command, request: IncomingMessage, response: ServerResponse): Promise<unknown> => {
@@ -68,6 +71,7 @@ export function routeOperations(
       if (operation.method === 'POST') {
         Object.assign(decoded, decodeBody(operation, await readBody(operation, request, response)));
       }
+      if (cell !== undefined) await rejectOtherCells(service, cell, name, decoded);
       if (hasConsistency(decoded)) await awaitConsistency(service, decoded);
       const result = await handle(decoded, { identity, request, response });
       if (result !== responded) sendJson(response, response.statusCode, result ?? {});

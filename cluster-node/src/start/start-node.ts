@@ -101,7 +101,19 @@ async function serveApi(
   const checks = { headVerifier: nodeHeadVerifier, treeHash: nodeTreeHash };
   const portFlag = 'node.httpPort or GRAPEVINE_NODE__HTTP_PORT';
   const http = await startNodeHttp(
-    { ...served, ...checks, verifier, access, tls, metrics, logger, clock: systemClock, maxBodyBytes, maxStreams },
+    {
+      ...served,
+      ...checks,
+      verifier,
+      access,
+      tls,
+      metrics,
+      logger,
+      clock: systemClock,
+      maxBodyBytes,
+      maxStreams,
+      cell: config.cell,
+    },
     { name: `${name} HTTP`, host, port, portFlag, drainMs, idleGraceMs },
   );
   opened.defer(() => http.stop());

@@ -16,7 +16,7 @@ const attemptsBeforeWarning = 10;
 /** Reasons for which a whole request can be refused because of one message in it. */
 const causedByContent: readonly string[] = ['PAYLOAD_TOO_LARGE', 'INVALID_ARGUMENT', 'FORBIDDEN'];
 /** Reasons that lie in the configuration, not in the message. */
-const causedByCredentials: readonly string[] = ['UNAUTHENTICATED', 'REVOKED'];
+const causedByCredentials: readonly string[] = ['UNAUTHENTICATED', 'REVOKED', 'UNKNOWN_CELL', 'WRONG_CELL'];
 
 /**
  * Publishes the messages of an incoming route. Those with the same key go in one request after the other, so that they keep their order,

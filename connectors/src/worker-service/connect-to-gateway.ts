@@ -1,24 +1,32 @@
 import { readFile } from 'node:fs/promises';
 import { connect, type Grapevine, GrapevineError } from '@grapevine/client/connect.ts';
+import { cellHeader } from '@grapevine/shared/contracts/cells.ts';
 import { decodeText } from '@grapevine/shared/files/decode-text.ts';
 
 /** Where a service reaches the gateway, and the file with its token or API key. */
 export interface GatewayAccess {
   readonly gateway: string;
   readonly tokenFile: string;
+  /** The gateway rejects credentials of any other cell. */
+  readonly cell: string | undefined;
 }
 
 /** Connects to the gateway with the token or API key in `tokenFile`, which is read again when the gateway refuses it. */
 export function connectToGateway(
-  { gateway, tokenFile }: GatewayAccess,
+  { gateway, tokenFile, cell }: GatewayAccess,
   onConnection: (error: GrapevineError | undefined) => void,
 ): Grapevine {
   const isLocal = /^https?:\/\/(localhost|127\.[\d.]+|\[::1\])([:/]|$)/.test(gateway);
+  const headers = {
+    // On one machine, compressing responses takes longer than sending them.
+    ...(isLocal && { 'accept-encoding': 'identity' }),
+    ...(cell && { [cellHeader]: cell }),
+  };
   return connect({
     url: gateway,
     token: () => readToken(tokenFile),
     onConnection,
-    ...(isLocal ? { fetch: fetchUncompressed } : {}),
+    ...(Object.keys(headers).length > 0 && { fetch: fetchWith(headers) }),
   });
 }
 
@@ -31,9 +39,10 @@ async function readToken(file: string): Promise<string> {
   }
 }
 
-/** On one machine, compressing responses takes longer than sending them. */
-const fetchUncompressed: typeof fetch = (url, init) => {
-  const headers = new Headers(init?.headers);
-  headers.set('accept-encoding', 'identity');
-  return fetch(url, { ...init, headers });
-};
+function fetchWith(added: Readonly<Record<string, string>>): typeof fetch {
+  return (url, init) => {
+    const headers = new Headers(init?.headers);
+    for (const [name, value] of Object.entries(added)) headers.set(name, value);
+    return fetch(url, { ...init, headers });
+  };
+}

@@ -36,7 +36,7 @@ export async function startWorkerService<Settings>(
   await requireValidExpressions(config, sources);
   const { host, port } = config[name];
   let failure: GrapevineError | undefined;
-  const grapevine = connectToGateway(config[name], (error) => {
+  const grapevine = connectToGateway({ ...config[name], cell: config.cell }, (error) => {
     failure = error;
     if (error === undefined) logger.info('the gateway responds again');
     else logger.warn({ reason: error.message }, 'the gateway does not respond; messages wait');

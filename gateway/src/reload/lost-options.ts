@@ -61,8 +61,11 @@ export function lostOptions(
     return [{ place: 'configuration', message: 'the file is empty, but contained options before' }];
   }
   const isCutOff = next.text.length < before.text.length && before.text.startsWith(next.text);
+  const hasCells = isSet(next.options, 'gateway.cells', 'gateway.cells');
+  // The BFFs of cells replace those in `gateway.upstreams`.
+  const options = hasCells ? guarded.filter((one) => !one.startsWith('gateway.upstreams.')) : guarded;
   const problems = changes.flatMap(({ path }) => {
-    const option = guarded.find((one) => isWithin(path, one));
+    const option = options.find((one) => isWithin(path, one));
     if (option !== undefined && !isSet(next.options, path, option)) {
       const message = `is missing from the configuration. Write the value that you want, or restart the gateway to use the default`;
       return [{ place: option, message }];

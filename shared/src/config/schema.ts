@@ -5,7 +5,7 @@ import { topicPatternSchema } from '../contracts/topic-pattern.ts';
 import { parsePeerAddress } from '../registry/peer-address.ts';
 import { archive } from './archive-schema.ts';
 import { bridge } from './bridge-schema.ts';
-import { baseUrl, file, host, hostPort, largestRequestBytes, nodeHost, port, tls } from './fields.ts';
+import { baseUrl, cellName, file, host, hostPort, largestRequestBytes, nodeHost, port, tls } from './fields.ts';
 import { gateway } from './gateway-schema.ts';
 import { presenceSchema } from './presence-schema.ts';
 import { registry } from './registry-schema.ts';
@@ -383,6 +383,11 @@ const bffMobile = z.strictObject({ ...bff(8_082) }).prefault({});
 const bffService = z.strictObject({ ...bff(8_083), slowReaderMs }).prefault({});
 
 export const configSchema = z.strictObject({
+  cell: cellName
+    .optional()
+    .describe(
+      'The cell of these nodes, BFFs, webhooks and bridge: a name under `gateway.cells`. Nodes then reject the consistency tokens and cursors of other cells, and webhooks and bridge work only with credentials of this one.',
+    ),
   log,
   tracing,
   secrets,

@@ -17,11 +17,12 @@ export function bearerTokens(
   count: number,
   { kid, secret } = benchKey,
   scope = 'messages:read messages:write',
+  otherClaims: object = {},
 ): readonly string[] {
   const exp = Math.floor(Date.now() / 1_000) + 3_600;
   const header = encoded({ alg: 'HS256', kid });
   return Array.from({ length: count }, (_, i) => {
-    const claims = { iss: 'grapevine', aud: 'grapevine', sub: `caller-${i}`, exp, scope };
+    const claims = { iss: 'grapevine', aud: 'grapevine', sub: `caller-${i}`, exp, scope, ...otherClaims };
     const text = `${header}.${encoded(claims)}`;
     return `${text}.${createHmac('sha256', secret).update(text).digest('base64url')}`;
   });

@@ -30,7 +30,7 @@ const callers = 100;
 
 /** Sends `request` for some seconds. Each client waits for its response before it sends the next request. Fails on any error. */
 export async function putLoad(
-  stack: Stack,
+  stack: Pick<Stack, 'name' | 'port' | 'tokenKey' | 'processes'>,
   request: PathRequest,
   { clients, seconds, scriptFile }: Load,
 ): Promise<Measured> {

@@ -4,8 +4,6 @@
  * one and back. `--all` runs all sections of the page, `--keep FOLDER` keeps the files and logs of all machines.
  */
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import process from 'node:process';
@@ -22,6 +20,7 @@ import { NodeApi, untilRootsEqual } from '../node-api.ts';
 import { freshEnvironment } from '../readme/npm-start.ts';
 import { Shell } from '../readme/shell.ts';
 import { snippetsOf } from '../readme/snippets.ts';
+import { inNamespace } from './in-namespace.ts';
 import { createMachines } from './machines.ts';
 import { SteadyClient } from './steady-client.ts';
 
@@ -50,33 +49,7 @@ const events: Readonly<Record<string, string>> = {
 const unnoticed: ReadonlySet<string> = new Set(['Restart', 'Upgrade']);
 
 if (values['in-namespace']) await runGuide();
-else process.exitCode = await inNamespace();
-
-/**
- * Starts this program again in namespaces of its own, in which it may create networks, also when it was not started by root. All
- * processes in them end with it. The shell is their init process, because Node would leave ended processes behind.
- *
- * Linux shares the processor between sessions, and every service has its own. So the program gets one too: in a session with all
- * other tests, its client would get so little time that its connections time out.
- */
-async function inNamespace(): Promise<number> {
-  const namespaces = [
-    '--user',
-    '--map-root-user',
-    '--net',
-    '--mount',
-    '--pid',
-    '--fork',
-    '--kill-child',
-    '--mount-proc',
-  ];
-  const program = [process.execPath, import.meta.filename, '--in-namespace', ...process.argv.slice(2)];
-  const init = ['sh', '-c', 'setsid --wait "$@"; exit $?', 'sh'];
-  const child = spawn('unshare', [...namespaces, ...init, ...program], { stdio: 'inherit' });
-  for (const signal of ['SIGTERM', 'SIGINT'] as const) process.once(signal, () => child.kill('SIGKILL'));
-  const [code] = await once(child, 'exit');
-  return code ?? 1;
-}
+else process.exitCode = await inNamespace(import.meta.filename);
 
 async function runGuide(): Promise<void> {
   await using temporary = await temporaryFolder();

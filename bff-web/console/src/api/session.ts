@@ -19,6 +19,11 @@ export function signIn(given: string): void {
   for (const listener of listeners) listener();
 }
 
+/** Whether an error with this code means that the operator needs another token. */
+export function rejectsToken(code: string): boolean {
+  return ['UNAUTHENTICATED', 'UNKNOWN_CELL', 'WRONG_CELL'].includes(code);
+}
+
 /** `why` is the server's reason for rejecting the token. */
 export function signOut(why?: string): void {
   refused = why;

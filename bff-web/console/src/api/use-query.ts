@@ -1,7 +1,7 @@
 import { useCallback, useEffect, useState } from 'preact/hooks';
 import type { z } from 'zod';
 import { type ApiError, apiErrorOf, ask } from './graphql.ts';
-import { signOut } from './session.ts';
+import { rejectsToken, signOut } from './session.ts';
 
 export interface Asked<Data> {
   /** The last response; kept while a new request is running. */
@@ -31,7 +31,7 @@ export function useQuery<Data>(
       .catch((error: unknown) => {
         if (!wanted) return;
         const problem = apiErrorOf(error);
-        if (problem.code === 'UNAUTHENTICATED') signOut(problem.message);
+        if (rejectsToken(problem.code)) signOut(problem.message);
         else setResult({ key, round, problem });
       });
     return () => {

@@ -2,7 +2,7 @@ import { backoffMs } from '@grapevine/shared/resilience/backoff.ts';
 import { useEffect, useState } from 'preact/hooks';
 import type { z } from 'zod';
 import { apiErrorOf, subscribe } from './graphql.ts';
-import { signOut } from './session.ts';
+import { rejectsToken, signOut } from './session.ts';
 
 /** `refused` means that a retry would fail too. */
 export type Connection = 'connecting' | 'live' | 'lost' | 'refused';
@@ -39,7 +39,7 @@ export function useSubscription<Data>(
         } catch (error) {
           if (ended.signal.aborted) return;
           const { message, code, retryable } = apiErrorOf(error);
-          if (code === 'UNAUTHENTICATED') return signOut(message);
+          if (rejectsToken(code)) return signOut(message);
           if (!retryable) return setState({ connection: 'refused', problem: message });
           problem = message;
         }

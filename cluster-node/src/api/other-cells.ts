@@ -1,0 +1,57 @@
+import { decodeToken, isClosing, type Vector } from '@grapevine/shared/contracts/consistency-token.ts';
+import { decodeCursor, splitCursor } from '@grapevine/shared/contracts/cursor.ts';
+import type { OperationName } from '@grapevine/shared/contracts/operations.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import type { NodeFacade } from '../node-facade.ts';
+
+type Field = 'consistency' | 'since' | 'after' | 'before';
+
+/** The fields in which clients say where they are, besides `consistency`. Elsewhere, `after` is a name, and `since` comes from a node. */
+const placeFields: Partial<Record<OperationName, readonly Field[]>> = {
+  readPage: ['after', 'before'],
+  readState: ['after', 'before'],
+  countMessages: ['after', 'since'],
+  inspectGroup: ['after'],
+  sync: ['since'],
+  stream: ['since'],
+};
+
+/** Milliseconds in which the first message of a node that has just joined can still arrive. */
+const newNodeMs = 1_000;
+/** Cursors with these origins stand for a time, not for a message. */
+const noOrigin = /^(0+|f+)$/;
+
+/**
+ * Throws `INVALID_CURSOR` for a consistency token or cursor that names only logs of which this node has never heard. A read would otherwise wait
+ * for them in vain, or continue at a place that means nothing here.
+ */
+export async function rejectOtherCells(
+  service: NodeFacade,
+  cell: string,
+  operation: OperationName,
+  request: Readonly<Record<string, unknown>>,
+): Promise<void> {
+  for (const field of ['consistency', ...(placeFields[operation] ?? [])]) {
+    const text = request[field];
+    if (typeof text !== 'string') continue;
+    const isCursor = field === 'after' || field === 'before';
+    const place = isCursor ? vectorOfCursor(text) : decodeToken(text);
+    if (!isForeign(service, place)) continue;
+    await service.waitFor(place, newNodeMs);
+    if (!isForeign(service, place)) continue;
+    const what = isCursor ? 'cursor' : 'consistency token';
+    const message = `This ${what} is from another cell: it names no log that ${service.name} of the cell ${cell} knows.`;
+    throw new GrapevineError('INVALID_CURSOR', message);
+  }
+}
+
+function vectorOfCursor(cursor: string): Vector {
+  const { origin, seq } = decodeCursor(splitCursor(cursor).position);
+  return new Map(noOrigin.test(origin) ? [] : [[origin, seq + 1]]);
+}
+
+function isForeign(service: NodeFacade, place: Vector): boolean {
+  const origins = [...place.keys()].filter((origin) => !isClosing(origin));
+  if (origins.length === 0 || origins.some((origin) => service.head(origin) !== undefined)) return false;
+  return !service.members().some(({ origin }) => place.has(origin));
+}
