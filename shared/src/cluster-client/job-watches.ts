@@ -15,7 +15,7 @@ const arrivalMs = 2_000;
 const certainMs = 15_000;
 
 /** Requests for states at the same time. After a change of the owner, all clients ask at once, and would otherwise all run into their timeouts. */
-const maxReads = 16;
+const maxReads = 8;
 
 /** Reads and follows the states of jobs. A client that waits costs no requests to the nodes while its jobs do not change. */
 export class JobWatches {

@@ -22,8 +22,10 @@ export interface JobResult extends Place, Ending {
 /** Reads how jobs have ended from this node's disk. */
 export interface ResultReader {
   isErased(job: Place): boolean;
-  /** Returns all results of a job, in any order; `damaged` while one of them cannot be read. */
-  resultsOf(group: string, job: Place): readonly JobResult[] | 'damaged';
+  /**
+   * Returns the results of a job, in any order; `damaged` while one of them cannot be read. It may return only the latest of `lastEpoch`, if that has one.
+   */
+  resultsOf(group: string, job: Place, lastEpoch?: number): readonly JobResult[] | 'damaged';
   /** Searches for the dead letter of a job. Release 0.2.0 wrote no results. */
   deadLetterOf(group: string, job: Place): Ending | undefined;
 }

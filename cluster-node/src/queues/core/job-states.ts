@@ -101,7 +101,7 @@ export class JobStates {
       const { attempts = 0, reason } = state.failure(job) ?? {};
       return { state: 'open', attempts, reason: reason || undefined, why };
     }
-    const results = ports.results.resultsOf(state.group, job);
+    const results = ports.results.resultsOf(state.group, job, ports.epoch);
     if (results === 'damaged') return recording;
     const latest = results.toSorted((a, b) => compareTokens(a.token, b.token)).at(-1);
     if (latest?.token.epoch === ports.epoch) return latest;

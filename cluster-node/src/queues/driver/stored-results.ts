@@ -39,14 +39,19 @@ export class StoredResults implements ResultReader {
     return unlessDamaged(() => this.#parts.views.entry(origin, seq) === undefined) === true;
   }
 
-  resultsOf(group: string, job: Place): readonly JobResult[] | 'damaged' {
+  resultsOf(group: string, job: Place, lastEpoch?: number): readonly JobResult[] | 'damaged' {
     const { store, readRecord, onDamage } = this.#parts;
     try {
-      return resultPlaces(store, this.#idOf(job)).flatMap(({ origin, firstSeq, seq }) => {
+      const results: JobResult[] = [];
+      for (const { origin, firstSeq, seq } of resultPlaces(store, this.#idOf(job))) {
         const body = readRecord(origin, firstSeq, seq)?.body;
         const result = body && decodeResult(job, body);
-        return result?.group === group ? [result] : [];
-      });
+        if (result?.group !== group) continue;
+        // One owner writes its results in the order of their tokens.
+        if (result.token.epoch === lastEpoch) return [result];
+        results.push(result);
+      }
+      return results;
     } catch (error) {
       if (!(error instanceof DataDamage)) throw error;
       onDamage(error);

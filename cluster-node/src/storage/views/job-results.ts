@@ -5,7 +5,7 @@ import type { PostedMessage } from './postings.ts';
 import { keyOfTopic } from './state-records.ts';
 import { walkKey } from './topic-state.ts';
 
-/** Returns where the results of the message `id` are, for all groups. Throws `DataDamage`. */
-export function resultPlaces(reader: KeyValueReader, id: string): PostedMessage[] {
-  return [...walkKey(reader, keyOfTopic(resultsTopic, id), { forward: true })];
+/** Returns where the results of the message `id` are, for all groups, newest first. Only the newest is cheap to find. Throws `DataDamage`. */
+export function resultPlaces(reader: KeyValueReader, id: string): Iterable<PostedMessage> {
+  return walkKey(reader, keyOfTopic(resultsTopic, id), { forward: false });
 }
