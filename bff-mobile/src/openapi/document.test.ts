@@ -24,9 +24,13 @@ after(() => mobile.stop());
 const nodeWithLog = () => mobile.cluster.nodes.find((node) => node.origin === origin).name;
 
 /** Returns a valid request for the operation. */
-function requestFor({ method, path, query, body }: Endpoint, more: RequestInit = {}): [string, RequestInit] {
+function requestFor(
+  { method, path, query, body }: Endpoint,
+  more: RequestInit = {},
+  topic = 'described',
+): [string, RequestInit] {
   const address = path
-    .replace('{topic}', 'described')
+    .replace('{topic}', topic)
     .replace('{pattern}', 'sketched')
     .replace('{group}', 'described')
     .replace('{node}', nodeWithLog())
@@ -90,7 +94,8 @@ test('for every error of a node, clients get a response that the document descri
       for (const node of mobile.cluster.nodes) {
         node.failure = new GrapevineError(code, 'for the test', { retryAfterSeconds: 1 });
       }
-      const response = await call(operation);
+      // For a few seconds after a read, the BFF serves the signals and members of a topic without asking a node.
+      const response = await mobile.call(...requestFor(operation, {}, `${operation.id}-${code}`));
       for (const node of mobile.cluster.nodes) node.failure = undefined;
       // Unreachable nodes are part of the consistency report, so it does not fail.
       assert.ok(response.status >= 400 || operation.id === 'getConsistency', `${operation.id} ${code}`);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import fc from 'fast-check';
-import { parse } from 'graphql';
+import { type GraphQLFormattedError, parse } from 'graphql';
 import { schema } from '../schema/schema.ts';
 import type { WebUnderTest } from '../web.fixture.ts';
 import { type ArbitraryRequest, arbitraryRequest, brokenRequest } from './arbitrary-documents.ts';
@@ -57,7 +57,30 @@ async function checkValid(web: WebUnderTest, request: ArbitraryRequest): Promise
   if (data == null) assert.notEqual(errors, undefined, 'neither data nor errors');
   else checkData(schema, parse(request.query), data);
   if (request.query.startsWith('mutation')) return;
-  for (let i = 1; i < repetitions; i++) assert.deepEqual(await send(web, JSON.stringify(request)), first);
+  for (let i = 1; i < repetitions; i++) {
+    const repeated = await send(web, JSON.stringify(request));
+    if (repeated.body.errors !== undefined) checkErrors(repeated.body.errors);
+    assert.deepEqual(comparable(repeated), comparable(first));
+  }
+}
+
+/**
+ * Returns what does not depend on which resolver finishes first. That decides the order of the errors, and which of them are listed below an
+ * object that a failed non-null field has made null (GraphQL specification, "Handling Field Errors"). Of these, only that object's path remains.
+ */
+function comparable({ status, body }: Reply): object {
+  const errors = ((body.errors ?? []) as readonly GraphQLFormattedError[]).map((error) => {
+    const { path = [] } = error;
+    const nullAt = pathToNull(body.data, path);
+    return nullAt.length === path.length ? error : { below: nullAt };
+  });
+  return { status, ...body, errors: new Set(errors.map((error) => JSON.stringify(error))) };
+}
+
+/** Returns the beginning of `path` that leads to the first null in `data`. */
+function pathToNull(data: unknown, [step, ...rest]: readonly (string | number)[]): readonly (string | number)[] {
+  if (data == null || step === undefined) return [];
+  return [step, ...pathToNull(Reflect.get(data as object, step), rest)];
 }
 
 async function send(web: WebUnderTest, body: string): Promise<Reply> {

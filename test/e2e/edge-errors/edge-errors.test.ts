@@ -20,13 +20,16 @@ import { TokenForge } from './tokens.ts';
 
 /** Exceeded by sending twice the burst, however slow the machine; no other principal here comes near it. */
 const rate = { perSecond: 10, burst: 200 };
-const requestTimeoutMs = 1_500;
+/** On a busy machine, seconds can pass between the connection and the request of one client among hundreds. */
+const requestTimeoutMs = 10_000;
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
 let cluster: Cluster;
 let nodes: readonly NodeApi[];
 let forge: TokenForge;
+/** The response to a request that stops in the middle. It begins first, so that other tests run until its timeout. */
+let unfinished: Promise<DecodedResponse>;
 
 before(async () => {
   const { path: dataDir } = resources.use(await temporaryFolder());
@@ -37,6 +40,8 @@ before(async () => {
   cluster = resources.adopt(await startCluster({ dataDir, environment }), stopCluster);
   nodes = nodeApis(cluster);
   forge = new TokenForge(dataDir);
+  const raw = new ReadableStream({ start: (controller) => controller.enqueue(Buffer.from('{"body": ')) });
+  unfinished = send({ path: '/mobile/v1/topics/slow/messages', request: { token: forge.tokenFor('slow'), raw } });
 });
 
 function send({ path, request: options }: Pick<Refusal, 'path' | 'request'>): Promise<DecodedResponse> {
@@ -222,11 +227,7 @@ async function checkRoundTrip(what: string, body: string, writer: Client, reader
 }
 
 test('a request that stops in the middle gets 408 and not a hang', async () => {
-  const token = forge.tokenFor('slow');
-  const path = '/mobile/v1/topics/slow/messages';
-  const started = new TextEncoder().encode('{"body": ');
-  const raw = new ReadableStream({ start: (controller) => controller.enqueue(started) });
-  const answer = await send({ path, request: { token, raw } });
+  const answer = await unfinished;
   assert.equal(answer.status, 408);
   assert.equal(errorOf(answer)?.code, 'REQUEST_TIMEOUT');
 });
