@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { readFile, writeFile } from 'node:fs/promises';
+import { readFile, rename, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http2';
 import { after, before, describe, test } from 'node:test';
 import { openSignIn } from '@grapevine/gateway/sign-in/open-sign-in.ts';
@@ -119,6 +119,13 @@ describe('signing in', () => {
     assert.equal(call.status, 200);
     const identity = gateway.identities.verify(gateway.mobile.received.at(-1).headers['grapevine-identity']);
     assert.deepEqual([identity.subject, identity.scopes], ['id:ada', scopes]);
+  });
+
+  test('sends the client secret in the body, or on request in the Authorization header', async () => {
+    await using basic = await startGateway({ clientAuthentication: 'client_secret_basic' });
+    await signedIn('ada');
+    await signedIn('ada', basic);
+    assert.deepEqual(provider.authentications.slice(-2), ['client_secret_post', 'client_secret_basic']);
   });
 
   test('works in two tabs at once, and signing out ends both sessions', async () => {
@@ -324,6 +331,30 @@ describe('a session', () => {
     await using rotated = await startGateway({ keyFile: `${keyFile}.only` });
     assert.equal((await userAt(rotated, since)).status, 200);
     await assertProblem(userAt(rotated, before), 'SIGNED_OUT');
+  });
+
+  test('ends, with its WebSockets, ten minutes after its key was replaced in a running gateway', async () => {
+    const keyFile = `${provider.signIn.keyFile}.replaced`;
+    const [first, second, third] = [0, 1, 2].map(() => randomBytes(32).toString('hex'));
+    await writeFile(keyFile, first);
+    await using running = await startGateway({ keyFile });
+    // The timer of the rotation is a real one, so only a change of the file makes the gateway look at its clock.
+    const writeKeys = async (...keys) => {
+      const changes = () => running.logs.filter(({ msg }) => /keys that open|another key/.test(msg)).length;
+      const before = changes();
+      await writeFile(`${keyFile}.new`, keys.join('\n'));
+      await rename(`${keyFile}.new`, keyFile);
+      await until('the gateway has read the keys', () => changes() > before);
+    };
+    const old = await signedIn('ada', running);
+    const closed = once(await openSocket(old, { origin: publicUrl }, [], running), 'close');
+    await writeKeys(second);
+    assert.equal((await userAt(running, old)).status, 200);
+    running.clock.advance(10 * 60_000);
+    await writeKeys(second, third);
+    await closed;
+    await assertProblem(userAt(running, old), 'SIGNED_OUT', /key was removed/);
+    assert.equal((await userAt(running, await signedIn('ada', running))).status, 200);
   });
 
   test('makes responses private, also from the cache', async () => {
