@@ -101,7 +101,7 @@ export const gateway = z
         jwksUrl: baseUrl
           .optional()
           .describe(
-            'URL of an issuer with more keys (JWKS); must use https unless it is on this machine. Only public keys are used.',
+            'URL of an issuer with more keys (JWKS); only public keys are used. Use https unless you trust the network: anyone who can change the response can sign tokens.',
           ),
         jwksRefreshMs: z
           .int()
@@ -358,7 +358,7 @@ export const gateway = z
           .max(60_000)
           .default(1_000)
           .describe(
-            'Event loop delay above which a process rejects all requests except those of operators with 503. Higher: responses become slower before load shedding begins.',
+            'Event loop delay above which a process rejects the requests of its busy routes with 503, except those of operators. Higher: responses become slower before load shedding begins.',
           ),
       })
       .prefault({}),
