@@ -134,7 +134,8 @@ async function messageOf(
     throw new GrapevineError('NOT_YET', 'The first message with this idempotency key is not readable yet.');
   }
   const { id, origin, seq, hlc } = result;
-  const { idempotencyKey: _idempotencyKey, ...content } = draftAs(identity, draft, 0);
+  const { idempotencyKey: _idempotencyKey, ...sent } = draft;
+  const content = draftAs(identity, sent, 0);
   return { ...content, key: content.key ?? null, id, origin, seq, hlc, author: identity.subject };
 }
 

@@ -1,4 +1,5 @@
 /** What a caller may publish: anything with `messages:write`, and only what concerns itself with `messages:post`. */
+import { hash } from 'node:crypto';
 import type { Draft } from '../contracts/message.ts';
 import { isDeadLetterTopic } from '../contracts/queue-headers.ts';
 import { isUserKey, userKey } from '../contracts/user-key.ts';
@@ -35,18 +36,29 @@ export function draftAs(identity: Identity, draft: Draft, index: number): Draft 
   if (reserved !== undefined) {
     throw new GrapevineError('FORBIDDEN', `The header ${reserved} requires the scope messages:write.`, place);
   }
-  if (key === undefined) return draft;
+  const own = key === undefined ? draft : { ...draft, key: storedKey(identity.subject, key, place) };
+  return own.idempotencyKey === undefined ? own : { ...own, idempotencyKey: digestOf(own) };
+}
+
+function storedKey(author: string, key: string, place: { readonly extensions: { readonly message: number } }): string {
   // A key that the caller has read from a message is already in the stored form.
-  const stored = isUserKey(key) ? key : userKey(identity.subject, key);
-  if (!stored.startsWith(userKey(identity.subject, ''))) {
+  const stored = isUserKey(key) ? key : userKey(author, key);
+  if (!stored.startsWith(userKey(author, ''))) {
     throw new GrapevineError('FORBIDDEN', `The key ${JSON.stringify(key)} belongs to another principal.`, place);
   }
   const bytes = utf8Length(stored);
-  if (bytes > entryLimits.key) {
-    const detail = `key: found ${bytes} bytes of UTF-8 together with its author's name, expected at most ${entryLimits.key}.`;
-    throw new GrapevineError('INVALID_ARGUMENT', detail, place);
-  }
-  return { ...draft, key: stored };
+  if (bytes <= entryLimits.key) return stored;
+  const detail = `key: found ${bytes} bytes of UTF-8 together with its author's name, expected at most ${entryLimits.key}.`;
+  throw new GrapevineError('INVALID_ARGUMENT', detail, place);
+}
+
+/**
+ * Returns the idempotency key that is stored for an end user. If two nodes accept one key at the same moment, readers can get both messages
+ * while a group gets only one. With the content in the key, the one that the group misses is an exact copy.
+ */
+function digestOf({ idempotencyKey, topic, key, contentType, headers, body }: Draft): string {
+  const sortedHeaders = Object.entries(headers).sort(([a], [b]) => (a < b ? -1 : 1));
+  return hash('sha256', JSON.stringify([idempotencyKey, topic, key, contentType, sortedHeaders, body]), 'base64url');
 }
 
 function isSystemTopic(topic: string): boolean {
