@@ -396,3 +396,17 @@ describe('jobs', () => {
     await until('the other node knows it', () => other.node.views.hasEnded(results[0].id, 'jobs'));
   });
 });
+
+describe('erased messages', () => {
+  it('count once, for the first requester, at every node', async () => {
+    const [{ node, publish }, other] = await startNodes(2);
+    await until('the node accepts writes', () => node.unready() === undefined);
+    const { results } = await publish({ messages: ['a', 'b', 'c'].map((body) => ({ topic: 'news', body })) });
+    const ids = results.map(({ id }) => id);
+    await node.erase('ann', ids.slice(0, 2), { acks: 1, timeoutMs: 0 });
+    await node.erase('bob', ids, { acks: 1, timeoutMs: 0 });
+    await until('the other node has both erasures', () => other.node.views.erasedCounts('bob').own > 0);
+    assert.deepEqual(other.node.views.erasedCounts('ann'), { all: 3, own: 2 });
+    assert.deepEqual(other.node.views.erasedCounts('bob'), { all: 3, own: 1 });
+  });
+});

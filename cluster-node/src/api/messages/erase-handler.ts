@@ -46,14 +46,24 @@ function mayEraseOwn(views: Views, identity: Identity, id: string): boolean {
 
 /**
  * Erases the messages of `author` that have the key of the message `id` and come before it. Otherwise the previous one would return to the
- * topic's state. A history can be of any length, so it is erased in parts, between which the node serves other requests.
+ * topic's state. A history can be of any length, so it is erased in parts, between which the node serves other requests. Throws `FORBIDDEN`
+ * at a limit, unless the message is erased already.
  */
 async function eraseEarlierVersions(service: NodeFacade, author: string, id: string): Promise<void> {
   let from: LocalEntry | undefined = service.views.message(id)?.entry;
   while (from !== undefined) {
+    requireRoom(service.views, author);
     const part = service.views.earlierOfKey(from).take(limits.idsPerRead).toArray();
     const own = part.filter(({ entry }) => entry.author === author).map((stored) => stored.id);
     await (own.length === 0 ? nextTurn() : service.erase(author, own, { acks: 1, timeoutMs: 0 }));
     from = part.at(-1)?.entry;
   }
+}
+
+/** Requests that run at the same time, or at several nodes, can exceed a limit by one part each. */
+function requireRoom(views: Views, author: string): void {
+  const { all, own } = views.erasedCounts(author);
+  if (own < limits.erasedByEndUser && all < limits.erasedForEndUsers) return;
+  const reason = own < limits.erasedByEndUser ? `The cluster has erased ${all}` : `This principal has erased ${own}`;
+  throw new GrapevineError('FORBIDDEN', `${reason} messages. Erasing more requires the scope messages:erase.`);
 }

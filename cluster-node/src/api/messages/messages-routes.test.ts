@@ -3,8 +3,9 @@ import { request } from 'node:http';
 import test from 'node:test';
 import { decodeToken, encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
-import { messageSchema } from '@grapevine/shared/contracts/message.ts';
+import { draftSchema, messageSchema } from '@grapevine/shared/contracts/message.ts';
 import { messagesByIdResponseSchema } from '@grapevine/shared/contracts/node-api.ts';
+import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { messageProofSchema } from '@grapevine/shared/contracts/proof.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { problemSchema } from '@grapevine/shared/errors/problem.ts';
@@ -195,6 +196,46 @@ test('returns 404 for an unknown message, 400 for an invalid id, and a separate 
   const proof = verifyMessageProof((await node.get(`/v1/messages/${id}/proof`)).body);
   assert.ok(proof.valid);
   assert.deepEqual([proof.seq, proof.entry], [0, undefined]);
+});
+
+const asEndUser = (subject: string) => vouched(['messages:post'], subject);
+
+test('the idempotency key of an end user stands only for an identical message', async () => {
+  await using node = await TestNode.start();
+  const first = { ...draft('harmless'), key: 'k', headers: { a: '1', b: '2' }, idempotencyKey: 'once' };
+  const idOf = async (changes) => {
+    const { body } = await node.post('/v1/messages', { messages: [{ ...first, ...changes }] }, asEndUser('ada'));
+    return body.results[0].id;
+  };
+  const id = await idOf({});
+  assert.equal(await idOf({ key: '~ada~k', headers: { b: '2', a: '1' } }), id);
+  const others = {
+    topic: 'other',
+    body: 'abuse',
+    contentType: 'text/html',
+    key: 'l',
+    headers: {},
+    idempotencyKey: '2',
+  };
+  assert.deepEqual(Object.keys(others).sort(), Object.keys(draftSchema.shape).sort());
+  for (const [field, value] of Object.entries(others)) assert.notEqual(await idOf({ [field]: value }), id, field);
+});
+
+test('end users erase within limits, but can always retry; messages:erase has no limit', async () => {
+  await using node = await TestNode.start();
+  const { body } = await node.post('/v1/messages', { messages: [draft('one'), draft('two')] }, asEndUser('ada'));
+  const [erased, kept] = body.results.map(({ id }) => id);
+  const erase = (id, headers) => node.post(operations.erase.path, { ids: [id] }, headers);
+  assert.equal((await erase(erased, asEndUser('ada'))).status, 201);
+  for (const counts of [
+    { all: limits.erasedByEndUser, own: limits.erasedByEndUser },
+    { all: limits.erasedForEndUsers, own: 1 },
+  ]) {
+    node.service.views.erasedCounts = () => counts;
+    assert.equal(codeOf(await erase(kept, asEndUser('ada'))), 'FORBIDDEN');
+    assert.equal((await erase(erased, asEndUser('ada'))).status, 201);
+  }
+  assert.equal((await erase(kept, vouched(['messages:erase']))).status, 201);
 });
 
 test('a message has its id as its entity tag', async () => {

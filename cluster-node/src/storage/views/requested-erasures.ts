@@ -61,6 +61,8 @@ export interface DueErasure {
 export class RequestedErasures {
   /** The topics of the messages, by id. */
   readonly #topics = new Map<string, string>();
+  /** How many of these messages each principal was the first to erase. */
+  readonly #countsByRequester = new Map<string, number>();
   /** Ids in requests that are being written. */
   readonly #unflushed = new Set<string>();
   /** Messages whose bodies may be in the store. */
@@ -75,6 +77,10 @@ export class RequestedErasures {
 
   get size(): number {
     return this.#topics.size;
+  }
+
+  countOf(requester: string): number {
+    return this.#countsByRequester.get(requester) ?? 0;
   }
 
   has(id: string): boolean {
@@ -113,7 +119,9 @@ export class RequestedErasures {
   add(entry: LocalEntry, isNew: boolean): void {
     this.endedRepetitions.add(entry);
     for (const { id, topic } of erasedBy(entry)) {
-      if (topic !== '' || !this.#topics.has(id)) this.#topics.set(id, topic);
+      const isFirst = !this.#topics.has(id);
+      if (isFirst) this.#countsByRequester.set(entry.author, this.countOf(entry.author) + 1);
+      if (isFirst || topic !== '') this.#topics.set(id, topic);
       this.#unflushed.delete(id);
       this.#addDue({ id, isNew });
     }

@@ -163,6 +163,10 @@ export class StoredViews implements Views {
     }
   }
 
+  erasedCounts(requester: string): ReturnType<Views['erasedCounts']> {
+    return { all: this.#erasures.size, own: this.#erasures.countOf(requester) };
+  }
+
   hasEnded(id: string, group: string): boolean {
     return this.#erasures.endedRepetitions.has(id, group);
   }

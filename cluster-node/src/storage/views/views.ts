@@ -67,6 +67,8 @@ export interface Views {
   copiesOf(id: string): readonly string[];
   /** The messages before `entry` that have its topic and key, newest first. Read them without an `await` in between. Throws `DataDamage`. */
   earlierOfKey(entry: LocalEntry): IteratorObject<StoredEntry>;
+  /** The number of messages whose erasure was requested: by anyone, and first by `requester`. */
+  erasedCounts(requester: string): { readonly all: number; readonly own: number };
   /** Whether a message that is erased had replaced the repeated message `id` for this group. */
   hasEnded(id: string, group: string): boolean;
   entry(origin: string, seq: number): StoredEntry | undefined;
