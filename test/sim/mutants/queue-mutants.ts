@@ -157,10 +157,10 @@ export const queueMutants: readonly Mutant[] = [
   ),
   mutant('cancels a job without settling it', 'job-control.ts', 'attempts }), ...records];', 'attempts })];'),
   mutant(
-    'confirms a cancellation that the next owner may not know',
+    'confirms a cancellation before a majority has it',
     'job-control.ts',
-    "if (confirmation === 'held') respond();",
-    "if (confirmation !== 'failed') respond();",
+    '    queue.withdraw(message, ',
+    '    respond();\n    queue.withdraw(message, ',
   ),
   mutant(
     'leaves the lease of a postponed job to the next owner',

@@ -113,8 +113,8 @@ describe('a postponed job', () => {
         attempts.push(delivery.attempt);
         ask(node, { type: 'extend', receipts: [delivery] });
         node.settle(delivery, outcome);
-        assert.deepEqual(node.lease(), []);
         if (attempts.length !== 2) node.restart();
+        assert.deepEqual(node.lease(), []);
         node.wait(50_000);
         assert.deepEqual(node.lease(), []);
         node.wait(10_001);

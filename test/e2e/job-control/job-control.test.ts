@@ -1,0 +1,176 @@
+/** Cancelling, postponing and single dead letters through the gateway, and the recipes of docs/tasks.md. */
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import process from 'node:process';
+import { PassThrough } from 'node:stream';
+import { after, before, test } from 'node:test';
+import { promisify } from 'node:util';
+import { createClient } from '@connectrpc/connect';
+import { createGrpcTransport, Http2SessionManager } from '@connectrpc/connect-node';
+import { Outcome, Queues } from '@grapevine/bff-service/generated/grapevine/v1/queues_pb.ts';
+import { connect, type Grapevine, JobCancelled, JobPostponed, JobRejected } from '@grapevine/client/connect.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { until } from '../../fixtures/until.ts';
+import { root } from '../../runner/test-files.ts';
+import { request } from '../clients.ts';
+import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
+import { grapevine } from '../command.ts';
+
+const resources = new AsyncDisposableStack();
+after(() => resources.disposeAsync());
+let cluster: Cluster;
+let operator: Grapevine;
+
+before(async () => {
+  const { path: dataDir } = resources.use(await temporaryFolder());
+  // No lease is extended during a test, so workers can learn of a cancellation only by waiting for it.
+  const environment = { GRAPEVINE_NODE__QUEUES__LEASE_MS: '600000' };
+  cluster = resources.adopt(await startCluster({ dataDir, single: true, nodes: 1, environment }), stopCluster);
+  operator = resources.adopt(connect({ url: cluster.gateway, token: cluster.tokens.operator }), (one) => one.close());
+});
+
+const newGroup = () => randomUUID();
+const command = (...words) => grapevine('queue', ...words, '--data-dir', cluster.dataDir);
+
+/** Works on a queue until the end of the test. */
+function work(t, queue, handle, options = {}) {
+  const stop = new AbortController();
+  const working = queue.work(handle, { ...options, signal: stop.signal });
+  t.after(() => {
+    stop.abort();
+    return working;
+  });
+}
+
+test('a cancelled job that waits never runs, and one that is done stays so', async (t) => {
+  const group = newGroup();
+  const queue = operator.queue(group);
+  const cancelled = await queue.add('cancelled');
+  const repeated = await operator.publish(group, 'repeated', { cron: '* * * * * *' });
+  const kept = await queue.add('kept', { priority: 'low' });
+  const waiting = assert.rejects(cancelled.result(), { name: 'JobFailed', state: 'cancelled' });
+  assert.deepEqual([await cancelled.cancel(), await cancelled.cancel()], [true, true]);
+  await waiting;
+  assert.equal((await command('cancel', group, repeated.id)).stdout, 'The job is cancelled.\n');
+  const ran = [];
+  work(t, queue, ({ body }) => ran.push(body));
+  await kept.result();
+  assert.deepEqual([ran, await kept.cancel(), (await queue.inspect()).depth], [['kept'], false, 0]);
+});
+
+test('cancelling aborts the signal of a running job, and the next one with its key follows', async (t) => {
+  const queue = operator.queue(newGroup());
+  await queue.define({ ordered: true });
+  const [first, second] = [await queue.add('hangs', { key: 'k' }), await queue.add('next', { key: 'k' })];
+  const started = Promise.withResolvers();
+  const handle = async ({ body, signal }) => {
+    if (body !== 'hangs') return body;
+    started.resolve(signal);
+    await once(signal, 'abort');
+    return 'ignored';
+  };
+  work(t, queue, handle);
+  const signal = await started.promise;
+  assert.equal(await first.cancel(), true);
+  await until('the signal is aborted', () => signal.aborted);
+  assert.ok(signal.reason instanceof JobCancelled);
+  assert.deepEqual([await second.result(), (await first.status()).state], ['next', 'cancelled']);
+});
+
+test('a postponed job uses no attempt, and one that hangs dies of its timeout', async (t) => {
+  const queue = operator.queue(newGroup());
+  await queue.define({ maxAttempts: 1 });
+  const attempts = [];
+  const errors = [];
+  const handle = ({ attempt }) => {
+    if (attempts.push(attempt) < 3) throw new JobPostponed('closed', 10);
+    return new Promise(() => undefined);
+  };
+  work(t, queue, handle, { timeoutMs: 20, onError: ({ name }) => errors.push(name) });
+  const reason = 'the job took longer than its timeout of 20 ms';
+  await assert.rejects((await queue.add('job')).result(), { state: 'dead', reason });
+  assert.deepEqual([attempts, errors], [[1, 1, 1], ['JobTimedOut']]);
+});
+
+test('a Work stream postpones a job, and hears of its cancellation', async (t) => {
+  const group = newGroup();
+  const job = await operator.queue(group).add('job');
+  const sessionManager = new Http2SessionManager(cluster.gateway);
+  t.after(() => sessionManager.abort());
+  const queues = createClient(Queues, createGrpcTransport({ baseUrl: cluster.gateway, sessionManager }));
+  const options = { headers: { authorization: `Bearer ${cluster.tokens.operator}` } };
+  const requests = new PassThrough({ objectMode: true });
+  requests.write({ group, credits: 1, reportCancellations: true });
+  const jobs = [];
+  const heard = [];
+  for await (const { job: delivered, cancellations } of queues.work(requests, options)) {
+    if (heard.push(...cancellations) > 0 && !requests.writableEnded) requests.end();
+    if (delivered === undefined) continue;
+    const postponed = { receipt: delivered.receipt, outcome: Outcome.RETRY, delayMs: 0, postpone: true };
+    if (jobs.push(delivered) === 1) requests.write({ settlements: [postponed], credits: 1 });
+    else assert.equal((await queues.cancelJob({ group, id: job.id }, options)).job.state, 'cancelled');
+  }
+  assert.deepEqual([jobs.map(({ attempt }) => attempt), heard.map(({ id }) => id)], [[1, 1], [job.id]]);
+  assert.ok(heard[0].fencingToken > jobs[1].fencingToken);
+  const settlements = [{ receipt: jobs[1].receipt, postpone: true }];
+  await assert.rejects(queues.settle({ group, settlements }, options), /only with OUTCOME_RETRY/);
+});
+
+test('single dead letters are repeated or discarded, each once, and the others stay', async (t) => {
+  const group = newGroup();
+  const queue = operator.queue(group);
+  let isBroken = true;
+  const ran = [];
+  work(t, queue, ({ body }) => {
+    if (isBroken) throw new JobRejected('broken');
+    ran.push(body);
+    return `${body} is done`;
+  });
+  const bodies = ['stays', 'library', 'command', 'discarded', 'discarded by command', 'wanted twice'];
+  for (const body of bodies) await assert.rejects((await queue.add(body)).result(), { state: 'dead' });
+  isBroken = false;
+  const { deadLetters } = await queue.deadLetters();
+  assert.deepEqual(
+    deadLetters.map(({ text, reason }) => [text, reason]),
+    bodies.map((body) => [body, 'broken']),
+  );
+  const ids = deadLetters.map(({ id }) => id);
+
+  assert.equal(await (await queue.redrive(ids[1])).result(), 'library is done');
+  assert.match((await command('redrive', group, ids[2])).stdout, /^Published it once more, as [0-9a-f]{64}/);
+  await queue.discard(ids[3]);
+  assert.equal((await command('discard', group, ids[4])).stdout, 'Discarded the dead letter.\n');
+  const url = `${cluster.gateway}/mobile/v1/queues/${group}/dead-letters/${ids[5]}/redrive`;
+  const twice = await Promise.all([1, 2].map(() => request(url, { token: cluster.tokens.operator, json: {} })));
+  assert.match(
+    twice
+      .map(({ status }) => status)
+      .toSorted()
+      .join(),
+    /^200,40[49]$/,
+  );
+  for (const id of [ids[1], ids[3], deadLetters[0].originalId]) {
+    await assert.rejects(queue.redrive(id), { code: 'NOT_FOUND' });
+  }
+
+  await until('the repeated jobs are done', async () => (await queue.inspect()).depth === 0);
+  assert.deepEqual(ran.toSorted(), ['command', 'library', 'wanted twice']);
+  assert.deepEqual((await queue.deadLetters()).deadLetters, deadLetters.slice(0, 1));
+});
+
+test('the recipes of the guide print what it shows', async () => {
+  const [, section = ''] = (await readFile(join(root, 'docs/tasks.md'), 'utf8')).split('\n## Recipes\n');
+  const recipes = [...section.matchAll(/```js\n(.*?)```\s+```text\n(.*?)```/gs)];
+  assert.equal(recipes.length, 3);
+  const env = { ...process.env, GATEWAY: cluster.gateway, TOKEN: cluster.tokens.operator };
+  for (const [, code, output] of recipes) {
+    // Users install the package. Here, the sources take its place.
+    const program = ['--input-type=module', '--eval', code.replace('grapevine/client', '@grapevine/client/connect.ts')];
+    const { stdout } = await promisify(execFile)(process.execPath, program, { cwd: root, env, timeout: 120_000 });
+    assert.equal(stdout, output);
+  }
+});
