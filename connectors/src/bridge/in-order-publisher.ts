@@ -121,7 +121,7 @@ export class InOrderPublisher {
       if (refusal === undefined) break;
     }
     if (refusal !== undefined) throw refusal;
-    this.#logger.error({ origin: draft.origin, reason }, 'the cluster cannot hold a message; it is a dead letter');
+    this.#logger.error({ origin: draft.origin, reason }, 'a message cannot be copied; it is a dead letter');
   }
 }
 
