@@ -12,6 +12,7 @@ import { type RunningGateway, startRunningGateway } from '@grapevine/gateway/tes
 import { configSchema } from '@grapevine/shared/config/schema.ts';
 import { CookieJar } from '../fixtures/cookie-jar.ts';
 import { type OpenIdProvider, startOpenIdProvider } from '../fixtures/openid-provider.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
 import { until } from '../fixtures/until.ts';
 
 const publicUrl = 'https://chat.example.org';
@@ -401,4 +402,27 @@ describe('upstreams can neither read nor set the cookies', () => {
     assert.deepEqual(text.match(/^set-cookie: [^\r]*/gim), ['set-cookie: theme=light']);
     assert.doesNotMatch(gateway.web.upgrades.at(-1).headers.cookie, /grapevine/);
   });
+});
+
+test('a session stays in the cell that its claims named, and signing out ends it there', async () => {
+  await using folder = await temporaryFolder();
+  const cellAt = async (name, { url }) => {
+    await writeFile(`${folder.path}/${name}`, name.repeat(32));
+    return { edgeKeyFile: `${folder.path}/${name}`, upstreams: { web: [url], mobile: [url] } };
+  };
+  const cells = { eu: await cellAt('eu', gateway.web), us: await cellAt('us', gateway.mobile) };
+  await using divided = await startGateway({}, { cells, cellClaim: 'name' });
+  provider.claims.set('eve', { name: 'us' });
+  const jar = await signedIn('eve', divided);
+  const read = (headers) => jar.fetch('/mobile/v1/of-eve', { headers: { ...asUser, ...headers } });
+  assert.equal((await read()).headers.get('grapevine-cell'), 'us');
+  assert.equal(gateway.mobile.received.at(-1).url, '/mobile/v1/of-eve');
+  await assertProblem(read({ 'grapevine-cell': 'eu' }), 'WRONG_CELL');
+  await assertProblem(userAt(gateway, jar), 'SIGNED_OUT', /cells of the gateway have changed/);
+  await assertProblem(userAt(divided, await signedIn('eve')), 'SIGNED_OUT', /cells of the gateway have changed/);
+  const earlier = { header: jar.header };
+  await jar.fetch('/auth/logout', { method: 'POST', headers: asUser });
+  await assertProblem(userAt(divided, earlier), 'SIGNED_OUT', /signed out/);
+  provider.claims.set('eve', { name: 'asia' });
+  assert.equal((await browser(divided).signIn('eve')).status, 403);
 });

@@ -88,3 +88,8 @@ grapevine_gateway_cache_requests_total{verdict="miss"} ${all * 3}`;
   assert.deepEqual(both, { ...expected, requests, limitedPerSecond: 40 });
   assert.equal(gatewayFigures([scrape('a', 0)], [scrape('b', 9)], 5), null);
 });
+
+test('in a cell, the series of other cells are ignored', () => {
+  const text = 'requests{cell="eu"} 1\nrequests{cell="us"} 2\nrequests 4\n';
+  assert.deepEqual([new Exposition(text, 'eu').sum('requests'), new Exposition(text).sum('requests')], [5, 7]);
+});
