@@ -14,6 +14,7 @@ let mobile: MobileUnderTest;
 let id: string;
 let origin: string;
 let erasedId: string;
+let letterId: string;
 before(async () => {
   mobile = await startMobile();
   ({ id, origin } = await mobile.publish('described', 'first'));
@@ -36,6 +37,7 @@ function requestFor(
     .replace('{node}', nodeWithLog())
     .replace('{origin}', origin)
     .replace('{session}', 'phone')
+    .replace('dead-letters/{id}', `dead-letters/${letterId ?? id}`)
     .replace('{id}', method === 'delete' ? erasedId : id);
   const search = query?.shape['limit'] ? '?limit=5' : query?.shape['wait'] ? '?wait=0' : '';
   return [
@@ -68,6 +70,8 @@ test('all references have a target', () => {
 
 test('every operation responds as described, and with 304 to its own ETag', async () => {
   for (const operation of endpoints) {
+    // Each of these uses its dead letter up.
+    if (operation.path.includes('dead-letters/')) letterId = (await mobile.publish('described.dead', 'failed')).id;
     const response = await call(operation);
     const [first] = operation.responses;
     assert.equal(response.status, first?.status, operation.id);

@@ -8,14 +8,13 @@ import {
 import { hashSchema } from '@grapevine/shared/contracts/identifiers.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import type { ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
-import type { BffRequest } from '@grapevine/shared/http/bff-server.ts';
-import { parseInput } from '@grapevine/shared/http/parse.ts';
 import { z } from 'zod';
 import { readErrors } from '../contract/errors.ts';
 import { ifNoneMatch } from '../contract/requests.ts';
 import { next, size } from '../contract/responses.ts';
 import { content, endpoint, type Parameter } from '../endpoint.ts';
 import { nextLink } from '../reply.ts';
+import { jobIdOf } from './jobs.ts';
 import { groupOf, groupParameter, queueErrors, queueQuerySchema } from './queues.ts';
 
 const deadLetterSchema = z.object({
@@ -116,7 +115,7 @@ export const deadLetterEndpoints = [
     ],
     errors: [...letterErrors, 'NO_GROUP', 'SCHEMA_MISMATCH'],
     async handle({ request, caller }, { cluster }) {
-      return { body: { id: await redriveOne(cluster, caller, groupOf(request), letterIdOf(request)) } };
+      return { body: { id: await redriveOne(cluster, caller, groupOf(request), jobIdOf(request)) } };
     },
   }),
   endpoint({
@@ -131,15 +130,11 @@ export const deadLetterEndpoints = [
     responses: [{ status: 204, description: 'The dead letter is discarded.', headers: [] }],
     errors: letterErrors,
     async handle({ request, caller }, { cluster }) {
-      await discardDeadLetter(cluster, caller, groupOf(request), letterIdOf(request));
+      await discardDeadLetter(cluster, caller, groupOf(request), jobIdOf(request));
       return { status: 204 };
     },
   }),
 ];
-
-function letterIdOf({ params }: BffRequest): string {
-  return parseInput(hashSchema, params['id'], 'id');
-}
 
 function letterView({ failedMs, originalId, key, ...letter }: DeadLetter): z.output<typeof deadLetterSchema> {
   const failedAt = new Date(failedMs).toISOString();

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
+import { DeliveryRates } from './delivery-rates.ts';
 import { GroupQueue } from './group-queue.ts';
 import { GroupState } from './group-state.ts';
 import { SingleNode } from './queues.fixture.ts';
@@ -90,7 +91,9 @@ it('an owner without its right lets no lease fail, because the next owner may ha
   const state = new GroupState('jobs');
   const { disk, now } = nodeWithLeasedJob().node;
   const written = [];
-  const ports = { state, reader: disk, random: new SeededRandom(1), isGone: () => false, epoch: 1, emit: () => {} };
+  const rates = new DeliveryRates([], 0);
+  const random = new SeededRandom(1);
+  const ports = { state, reader: disk, results: disk, rates, random, isGone: () => false, epoch: 1, emit: () => {} };
   const queue = new GroupQueue(
     { leaseMs: 30_000, retryMs: 1_000 },
     { ...ports, nextToken: () => ({ epoch: 1, counter: 1 }), write: (records) => written.push(...records) },
