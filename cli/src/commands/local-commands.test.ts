@@ -128,6 +128,7 @@ test('config check lists every problem with its position', async () => {
 test('config schema describes every option', async () => {
   const schema = JSON.parse((await runCommand(['config', 'schema'])).stdout);
   assert.deepEqual(Object.keys(schema.properties), [
+    'cell',
     'log',
     'tracing',
     'secrets',
