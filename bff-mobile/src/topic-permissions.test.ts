@@ -83,13 +83,16 @@ test('no read returns anything of a topic that the caller may not read', async (
 
 test('a message can be published only to topics that the caller may write', async () => {
   const writes = endpoints.filter(({ method }) => method === 'post').map(({ path }) => path);
-  const queueWrites = ['/queues/{group}/replay', '/queues/{group}/redrive'];
+  const queueWrites = ['replay', 'jobs/{id}/cancel', 'redrive', 'dead-letters/{id}/redrive'].map(
+    (path) => `/queues/{group}/${path}`,
+  );
   const known = [
     '/topics/{topic}/messages',
     '/outbox',
     '/topics/{topic}/signals',
     '/schemas/{pattern}/check',
     ...queueWrites,
+    '/revocations',
   ];
   assert.deepEqual(writes, known, 'add new ones here');
   const headers = mobile.identity(outsider);
@@ -172,8 +175,9 @@ test('a hundred patterns fit into the headers, together with a long consistency 
 
 function urlOf(path, values) {
   return path.replaceAll(/\{(\w+)\}/g, (_, name) => {
-    assert.ok(name in values, `add a value for the parameter ${name} of ${path}`);
-    return encodeURIComponent(values[name]);
+    const all = { node: 'node-1', origin: '0'.repeat(32), ...values };
+    assert.ok(name in all, `add a value for the parameter ${name} of ${path}`);
+    return encodeURIComponent(all[name]);
   });
 }
 

@@ -49,6 +49,10 @@ const argumentsOf = () => ({
   'Query.queueGroup': [{ name: 'planners' }],
   'Query.unsettledMessages': [{ group: 'planners' }],
   'Query.deadLetters': [{ group: 'planners' }],
+  'Query.checkpoint': [{ node: 'node-1', origin: '0'.repeat(32) }],
+  'Query.consistencyProof': [{ node: 'node-1', origin: '0'.repeat(32), from: 1, to: 1 }],
+  'Query.signedHeads': [{ node: 'node-1' }],
+  'Query.job': [{ group: 'planners', id: secretId }],
   'Topic.messages': [{ first: 2 }],
   'Cluster.compare': [{ a: 'node-1', b: 'node-2' }],
 });
@@ -100,6 +104,8 @@ test('a topic that the caller may not read looks like one that does not exist', 
 test('no subscription sends messages of a topic that the caller may not read', async () => {
   const names = Object.keys(schema.getSubscriptionType().getFields());
   const known = ['clusterChanged', 'messageAdded', 'messageErased', 'messageSeen', ...Object.keys(live.subscription)];
+  // Who sees a job is tested with real queues, in test/e2e/end-users.
+  known.push('jobUpdates');
   assert.deepEqual(new Set(names), new Set(known), 'add new ones here');
   const follow = async (query, who) => {
     const headers = { 'content-type': 'application/json', accept: 'text/event-stream', ...web.identity(who) };
@@ -219,6 +225,8 @@ test('a group can be changed only by callers who may read its topics', async () 
     `defineQueueGroup(name: "spies", topics: ["${secret.topic}"]) { depth }`,
     'replayQueueGroup(name: "planners", from: "2020-01-01T00:00:00Z") { depth }',
     'redriveDeadLetters(group: "planners") { redriven }',
+    `redriveDeadLetter(group: "planners", id: "${'f'.repeat(64)}")`,
+    `discardDeadLetter(group: "planners", id: "${'f'.repeat(64)}")`,
   ];
   for (const change of changes) {
     const { errors } = await web.graph(`mutation { ${change} }`, {}, outsider);

@@ -140,7 +140,8 @@ test('a queue shows why each message waits, and operators pause it and repeat de
   const client = connect({ url: cluster.gateway, token: cluster.tokens.operator });
   const headers = { size: 'small' };
   await client.queue('labels').define({ filter: { headers }, rateLimit: { jobs: 100, perMs: 60_000 }, maxDepth: 500 });
-  for (const body of ['broken', 'busy', 'slow', 'open']) await client.publish('labels', body, { headers });
+  for (const body of ['broken', 'wanted', 'unwanted', 'busy', 'slow', 'open'])
+    await client.publish('labels', body, { headers });
   const stop = new AbortController();
   resources.defer(() => stop.abort());
   const started = Promise.withResolvers<void>();
@@ -149,6 +150,7 @@ test('a queue shows why each message waits, and operators pause it and repeat de
   const work = client.queue('labels').work<string>(
     (job) => {
       if (job.body === 'broken') throw new JobRejected('no \u202eprinter');
+      if (job.body.endsWith('wanted')) throw new JobRejected('no ink');
       if (job.body === 'busy') throw new RetryLater('no paper', 3_600_000);
       started.resolve();
       return finish.promise;
@@ -183,6 +185,16 @@ test('a queue shows why each message waits, and operators pause it and repeat de
   await dialog.getByRole('button', { name: 'Pause' }).press('Enter');
   await screen.page.locator('button:focus', { hasText: 'Resume…' }).waitFor();
   await screen.page.getByText('the group to resume. The last attempt failed: no paper').waitFor();
+  for (const [body, action, outcome] of [
+    ['unwanted', 'Discard', 'Discarded the message'],
+    ['wanted', 'Repeat', 'Repeated the message'],
+  ]) {
+    const letter = screen.page.locator('tr', { has: screen.page.getByText(body, { exact: true }) });
+    await letter.getByRole('button', { name: action }).press('Enter');
+    await dialog.getByRole('button', { name: action }).press('Enter');
+    await screen.page.locator('.outcome:focus', { hasText: outcome }).waitFor();
+    await letter.waitFor({ state: 'detached' });
+  }
   await screen.page.getByRole('button', { name: 'Repeat all…' }).press('Enter');
   await dialog.getByRole('button', { name: 'Repeat all' }).press('Enter');
   await screen.page.locator('.outcome:focus', { hasText: 'Repeated 1 message.' }).waitFor();
