@@ -76,10 +76,7 @@ export class Batch implements KeyValueReader {
 
   /** The changes inside `range`, in its order. */
   #changedIn(table: Table, range: KeyRange): Change[] {
-    const inside = [...(this.#changes.get(table)?.values() ?? [])].filter(
-      ({ key }) => compareBytes(key, range.from) >= 0 && compareBytes(key, range.to) < 0,
-    );
-    inside.sort((a, b) => compareBytes(a.key, b.key));
+    const inside = this.#changes.get(table)?.between(range.from, range.to) ?? [];
     return range.reverse === true ? inside.reverse() : inside;
   }
 }

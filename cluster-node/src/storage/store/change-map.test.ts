@@ -16,3 +16,17 @@ test('keeps the newest change of each key in the order of the first ones, also a
   assert.ok([...changes.values()].every((change, i) => change === newest[i]));
   assert.equal(changes.get(changeOf(keys).key), undefined);
 });
+
+test('a range has the newest changes of its keys in order, however searches and changes alternate', () => {
+  const map = new ChangeMap();
+  const newest = new Map();
+  for (let i = 0; i < 500; i++) {
+    const key = (i * 37) % 200;
+    map.set({ table: 'meta', key: Uint8Array.of(key), value: Uint8Array.of(i) });
+    newest.set(key, i % 256);
+    const [from, to] = [i % 150, (i % 150) + 50];
+    const found = map.between(Uint8Array.of(from), Uint8Array.of(to)).map((one) => [one.key[0], one.value[0]]);
+    const expected = [...newest].filter(([one]) => one >= from && one < to).sort(([a], [b]) => a - b);
+    assert.deepEqual(found, expected);
+  }
+});

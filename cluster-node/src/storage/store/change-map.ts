@@ -1,26 +1,67 @@
 import { randomInt } from 'node:crypto';
-import { equalBytes } from '@grapevine/shared/log/bytes.ts';
+import { compareBytes, equalBytes } from '@grapevine/shared/log/bytes.ts';
 import type { Change } from './key-value.ts';
 
 /** Clients choose parts of keys, so they must not know which ones collide. Neither results nor their order depend on it. */
 const seed = randomInt(2 ** 30);
 
+/** Sorting the keys takes about as long as this many searches through all of them. Most maps are searched less often. */
+const searchesPerSort = 16;
+
 /** The newest change of each key. Turning keys into texts for a `Map` would take several times as long as hashing their bytes. */
 export class ChangeMap {
   /** By the hash of the key, or the next free number after it. Nothing is deleted, so a free number ends a search. */
   readonly #changes = new Map<number, Change>();
+  /** Slots in the order of their keys. */
+  #sorted: number[] = [];
+  /** The other slots; undefined until the first sort. */
+  #unsorted: number[] | undefined;
+  #searches = 0;
 
   get(key: Uint8Array): Change | undefined {
     return this.#changes.get(this.#slotOf(key));
   }
 
   set(change: Change): void {
-    this.#changes.set(this.#slotOf(change.key), change);
+    const slot = this.#slotOf(change.key);
+    if (this.#unsorted !== undefined && !this.#changes.has(slot)) this.#unsorted.push(slot);
+    this.#changes.set(slot, change);
   }
 
   /** In the order in which their keys were first changed. */
   values(): Iterable<Change> {
     return this.#changes.values();
+  }
+
+  /** The changes with keys from `from` (inclusive) to `to` (exclusive), in the order of their keys. */
+  between(from: Uint8Array, to: Uint8Array): Change[] {
+    if (this.#unsorted?.length !== 0 && ++this.#searches % searchesPerSort === 0) {
+      const slots = [...this.#sorted, ...(this.#unsorted ?? this.#changes.keys())];
+      this.#sorted = slots.sort((a, b) => compareBytes(this.#at(a).key, this.#at(b).key));
+      this.#unsorted = [];
+    }
+    const inside = this.#sorted.slice(this.#sortedBefore(from), this.#sortedBefore(to)).map((slot) => this.#at(slot));
+    for (const change of this.#unsorted?.map((slot) => this.#at(slot)) ?? this.#changes.values()) {
+      if (compareBytes(change.key, from) >= 0 && compareBytes(change.key, to) < 0) inside.push(change);
+    }
+    return inside.sort((a, b) => compareBytes(a.key, b.key));
+  }
+
+  /** How many of the sorted keys are less than `key`. */
+  #sortedBefore(key: Uint8Array): number {
+    let [low, high] = [0, this.#sorted.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (compareBytes(this.#at(this.#sorted[middle] ?? -1).key, key) < 0) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  #at(slot: number): Change {
+    const change = this.#changes.get(slot);
+    if (change === undefined) throw new RangeError(`Expected a change in slot ${slot}.`);
+    return change;
   }
 
   #slotOf(key: Uint8Array): number {
