@@ -24,7 +24,8 @@ export async function* resubscribe<Event>(
   variables: object,
   signal: AbortSignal,
 ): AsyncGenerator<Received<Event>, void> {
-  let lastRetryMs = Date.now() + retryForMs;
+  // Counted from the first failure, because a busy server can take long to get to a subscription.
+  let lastRetryMs: number | undefined;
   try {
     for (let attempt = 0; ; ) {
       try {
@@ -41,6 +42,7 @@ export async function* resubscribe<Event>(
       } catch (error) {
         if (signal.aborted || !(error instanceof GrapevineError) || !error.retryable) throw error;
         api.connection.fails(signal, error);
+        lastRetryMs ??= Date.now() + retryForMs;
         if (error.code === 'CONNECTION_FAILED') await streams.reconnected(signal);
         else if (Date.now() > lastRetryMs) throw error;
         else await pause(pauseMs(attempt++, error), signal);

@@ -48,7 +48,11 @@ export async function runCallers({ seed, callers, faults, print }: CallersOption
   const environment = { GRAPEVINE_NODE__QUEUES__LEASE_MS: '5000' };
   const cluster = resources.adopt(await startCluster({ dataDir, environment }), stopCluster);
   const close = (client: Grapevine): void => client.close();
-  const operator = resources.adopt(connect({ url: cluster.gateway, token: cluster.tokens.operator }), close);
+  const onConnection = (error: Error | undefined): void => note(`operator: ${error?.message ?? 'connected'}`);
+  const operator = resources.adopt(
+    connect({ url: cluster.gateway, token: cluster.tokens.operator, onConnection }),
+    close,
+  );
   const clients = await Promise.all(Array.from({ length: users }, (_, i) => clientOf(cluster, `user-${i}`, group)));
   for (const client of clients) resources.adopt(client, close);
   // No job may die because its workers were killed.
@@ -95,6 +99,7 @@ export async function runCallers({ seed, callers, faults, print }: CallersOption
   }
 
   await killOwner();
+  note('an operator reads all results');
   const again = await Promise.all(received.map(({ id }) => operator.queue(group).job(id).result().catch(reasonIn)));
   assert.deepEqual(
     again,
