@@ -48,7 +48,7 @@ export function addRepair(program: Command, context: Context, setExitCode: SetEx
 Shows the planned repairs and asks for confirmation. The command checks logs and their trees; nodes check their topics and
 indexes themselves all the time.
 A forked log has two histories, and an operator decides which one stays. --adopt replaces the history on <node> with
-that of the other node, and keeps the old one in a separate folder. Other logs are not changed. See docs/operations.md.
+that of the other node, and keeps the old one in a separate folder. Other logs are not changed. See docs/recovery.md.
 Needs a token with the scope cluster:admin.
 Exit codes: ${exitCodes.ok} no damage left · ${exitCodes.failed} damaged, forked, not fully checked, or not confirmed · ${exitCodes.unreachable} node unreachable · ${exitCodes.usage} wrong usage, or no terminal to ask and no --yes
 Examples:
@@ -168,7 +168,7 @@ function describeFork({ origin, state, fork }: OriginRepair, node: string): stri
     `  grapevine repair NODE --adopt ${node}`,
     `To keep the one of ${peer}:`,
     `  grapevine repair ${node} --adopt ${peer}`,
-    `This moves the history of ${node} to a separate folder first. See docs/operations.md.`,
+    `This moves the history of ${node} to a separate folder first. See docs/recovery.md.`,
   ];
 }
 
