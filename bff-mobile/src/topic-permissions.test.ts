@@ -77,6 +77,7 @@ test('no read returns anything of a topic that the caller may not read', async (
     '/schemas/{pattern}',
     '/queues',
     '/queues/{group}',
+    '/queues/{group}/jobs/{id}',
   ];
   assert.deepEqual(new Set(found), new Set(expected), 'other callers find the message through these operations');
 });

@@ -79,7 +79,7 @@ test('no query shows anything of a topic that the caller may not read', async ()
     const answer = await web.graph(document, {}, outsider);
     assert.deepEqual(tracesIn(answer), [], `${document}\n${JSON.stringify(answer)}`);
   }
-  const queues = ['queueGroups', 'queueGroup', 'unsettledMessages'];
+  const queues = ['queueGroups', 'queueGroup', 'unsettledMessages', 'job'];
   const expected = ['topic', 'topics', 'messages', 'message', 'inclusionProof', 'node', ...queues];
   assert.deepEqual(new Set(found), new Set(expected), 'the insider finds the message through these fields');
 });

@@ -54,7 +54,7 @@ export class JobWatches {
       throw new GrapevineError('UNAVAILABLE', detail, { retryAfterSeconds: 1, extensions: { group } });
     }
     if (last.state !== 'unknown') return { ...last, state: last.state };
-    throw new GrapevineError('NOT_FOUND', `The group ${group} has no job ${id} that this caller may see.`);
+    throw new GrapevineError('NOT_FOUND', `The group ${group} has no such job that this caller may see.`);
   }
 
   /**
