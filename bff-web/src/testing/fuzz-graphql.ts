@@ -60,21 +60,27 @@ async function checkValid(web: WebUnderTest, request: ArbitraryRequest): Promise
   for (let i = 1; i < repetitions; i++) {
     const repeated = await send(web, JSON.stringify(request));
     if (repeated.body.errors !== undefined) checkErrors(repeated.body.errors);
-    assert.deepEqual(comparable(repeated), comparable(first));
+    assert.deepEqual(comparable(repeated, first), comparable(first, repeated));
   }
 }
 
 /**
- * Returns what does not depend on which resolver finishes first. That decides the order of the errors, and which of them are listed below an
- * object that a failed non-null field has made null (GraphQL specification, "Handling Field Errors"). Of these, only that object's path remains.
+ * Returns what must be equal in two responses. Which resolver finishes first decides the order of the errors, and which of them are listed below
+ * an object that a failed non-null field has made null. Such an error is compared only if `other` lists it too.
  */
-function comparable({ status, body }: Reply): object {
-  const errors = ((body.errors ?? []) as readonly GraphQLFormattedError[]).map((error) => {
+function comparable(reply: Reply, other: Reply): object {
+  const { status, body } = reply;
+  const otherPaths = new Set(errorsOf(other).map(({ path }) => String(path)));
+  const errors = errorsOf(reply).flatMap((error) => {
     const { path = [] } = error;
     const nullAt = pathToNull(body.data, path);
-    return nullAt.length === path.length ? error : { below: nullAt };
+    return nullAt.length === path.length || otherPaths.has(String(path)) ? [nullAt, error] : [nullAt];
   });
-  return { status, ...body, errors: new Set(errors.map((error) => JSON.stringify(error))) };
+  return { status, ...body, errors: new Set(errors.map((one) => JSON.stringify(one))) };
+}
+
+function errorsOf({ body }: Reply): readonly GraphQLFormattedError[] {
+  return (body.errors ?? []) as readonly GraphQLFormattedError[];
 }
 
 /** Returns the beginning of `path` that leads to the first null in `data`. */
