@@ -24,6 +24,7 @@ const commit = process.env['GRAPEVINE_COMMIT'] || commitOf(root);
 const libraries = [
   { name: 'client', entry: 'client/src/connect.ts', platform: 'neutral' },
   { name: 'client-for-node', entry: 'bin/package/client-for-node.ts', platform: 'node' },
+  { name: 'react', entry: 'client/src/react/hooks.ts', platform: 'neutral' },
   { name: 'server', entry: 'bin/package/server.ts', platform: 'neutral' },
   { name: 'verifier', entry: 'bin/package/verifier.ts', platform: 'neutral' },
 ] as const;

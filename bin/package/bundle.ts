@@ -20,6 +20,8 @@ export async function bundle({ entries, dir, platform, shared, define = {}, relo
     input: { ...entries },
     transform: { define: { ...define } },
     platform,
+    // Hooks work only with the application's own copy.
+    external: ['react'],
     resolve: { alias: { 'node-gyp-build-optional-packages': join(import.meta.dirname, './lmdb-addon.ts') } },
     plugins: [
       {

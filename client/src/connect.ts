@@ -11,12 +11,12 @@
 import { Audit, type AuditNode, type LogHead } from './audit.ts';
 import { errorFrom, type GrapevineError } from './client-error.ts';
 import { documents } from './documents.ts';
-import { draftOf, isBlob, type Message, type PublishOptions, readDraft } from './message.ts';
+import { draftOf, isBlob, type Message, type PublishOptions, readDraft, type UnsentMessage } from './message.ts';
 import type { Member } from './presence/member-list.ts';
 import { Presence, type PresenceChange, type PresenceOptions } from './presence/presence.ts';
 import { endedBy, type Transports } from './presence/resubscribe.ts';
 import { readSignals, type Signal, sendSignal } from './presence/signals.ts';
-import { Outbox, type OutboxOptions, type RefusedMessage } from './publishing/outbox.ts';
+import { Outbox, type OutboxChange, type OutboxOptions, type RefusedMessage } from './publishing/outbox.ts';
 import { Publisher } from './publishing/publisher.ts';
 import { type Copies, type Published, publishDrafts } from './publishing/publishing.ts';
 import type { Job } from './queues/job.ts';
@@ -81,6 +81,7 @@ export type {
   Message,
   MessageCount,
   Outbox,
+  OutboxChange,
   OutboxOptions,
   Page,
   PageFilter,
@@ -103,6 +104,7 @@ export type {
   SubscribeOptions,
   Subscription,
   TopicState,
+  UnsentMessage,
   WorkOptions,
 };
 
@@ -162,6 +164,11 @@ export class Grapevine {
   get session(): Session {
     if (this.#api.session !== undefined) return this.#api.session;
     throw new TypeError('A client with a token has no session. Call connect() without the option token.');
+  }
+
+  /** Like the option `onConnection`, for listeners that come and go. Calls `listener` at once with the current state. Returns a function that ends this. */
+  watchConnection(listener: (error: GrapevineError | undefined) => void): () => void {
+    return this.#api.connection.watch(listener);
   }
 
   /**
@@ -339,7 +346,7 @@ export class Grapevine {
    * continue with it. If the function fails, this throws, and the old token stays in use.
    */
   async renewToken(): Promise<void> {
-    this.#streams.useToken(await this.#api.credentials.renew());
+    this.#streams.switchToken(await this.#api.credentials.renew());
   }
 
   /** Ends all subscriptions, leaves all topics, stops sending from outboxes, and lets workers finish their jobs. */

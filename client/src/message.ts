@@ -51,6 +51,12 @@ export interface Draft extends Omit<PublishOptions, 'deliverAt' | 'delayMs' | 'c
   readonly idempotencyKey: string;
 }
 
+/** A message that waits in an outbox. */
+export interface UnsentMessage<Body = unknown>
+  extends Pick<Message<Body>, 'topic' | 'body' | 'bytes' | 'contentType' | 'headers' | 'key' | 'endsKey'> {
+  readonly idempotencyKey: string;
+}
+
 const json = 'application/json';
 const jsonTypes = /^application\/([\w.-]+\+)?json\b/i;
 const octetStream = 'application/octet-stream';
@@ -185,6 +191,14 @@ export function messageFrom<Body>(data: MessageData): Message<Body> {
     createdAt: new Date(createdAt),
   };
   return bytes === undefined ? message : { ...message, bytes };
+}
+
+/** A draft as readers will get it, without what a node adds. */
+export function unsentFrom<Body>(draft: Draft): UnsentMessage<Body> {
+  const { topic, body, contentType = 'text/plain; charset=utf-8', headers = {}, key, idempotencyKey } = draft;
+  const bytes = bytesOf(body, headers);
+  const content = bytes === undefined ? { body: parsedBody(body, contentType) as Body } : { body: body as Body, bytes };
+  return { topic, ...content, contentType, headers, key, endsKey: Boolean(key) && body === '', idempotencyKey };
 }
 
 /** Text that claims to be JSON and is not stays text: its reader can still see what was published. */

@@ -2,7 +2,12 @@ import { z } from 'zod';
 import { type SourceTree, workspaceOf } from './source-tree.ts';
 
 const versions = z.record(z.string(), z.string()).default({});
-const manifestSchema = z.object({ dependencies: versions, devDependencies: versions, optionalDependencies: versions });
+const manifestSchema = z.object({
+  dependencies: versions,
+  devDependencies: versions,
+  optionalDependencies: versions,
+  peerDependencies: versions,
+});
 
 const exact = /^(npm:@?[\w./-]+@)?\d+\.\d+\.\d+(-[\w.]+)?$/;
 
@@ -26,7 +31,8 @@ export function checkDependencies(tree: SourceTree): string[] {
   for (const { path, text } of tree.values()) {
     const [, workspace] = /^([\w-]+)\/package\.json$/.exec(path) ?? [];
     if (workspace === undefined) continue;
-    const declared = new Set(Object.keys(manifestSchema.parse(JSON.parse(text)).dependencies));
+    const { dependencies, peerDependencies } = manifestSchema.parse(JSON.parse(text));
+    const declared = new Set(Object.keys({ ...dependencies, ...peerDependencies }));
     const used = packagesUsedBy(workspace, tree);
     for (const [name, place] of used) {
       if (name !== project && !declared.has(name))

@@ -1,5 +1,13 @@
 import { errorFrom, GrapevineError } from '../client-error.ts';
-import { type Draft, draftOf, isBlob, type PublishOptions, readDraft } from '../message.ts';
+import {
+  type Draft,
+  draftOf,
+  isBlob,
+  type PublishOptions,
+  readDraft,
+  type UnsentMessage,
+  unsentFrom,
+} from '../message.ts';
 import type { Subscriptions } from '../reading/subscriptions.ts';
 import type { Api } from '../transport/api.ts';
 import { isTooLarge } from '../transport/json-request.ts';
@@ -14,6 +22,14 @@ export interface RefusedMessage {
   readonly body: string;
   readonly idempotencyKey: string;
   readonly error: GrapevineError;
+}
+
+/** A message has entered the outbox, or left it. */
+export interface OutboxChange {
+  readonly state: 'waiting' | 'sent' | 'refused';
+  readonly message: UnsentMessage;
+  /** Why it was refused. */
+  readonly error: GrapevineError | undefined;
 }
 
 export interface OutboxOptions {
@@ -44,6 +60,7 @@ export class Outbox {
   readonly #storage: OutboxStorage;
   readonly #name: string;
   readonly #onRefused: (message: RefusedMessage) => void | Promise<void>;
+  readonly #listeners = new Set<(change: OutboxChange) => void>();
   readonly #closed = new AbortController();
   /** Sends what other tabs left behind when their user comes to this one. */
   readonly #wake = (): void => void this.#send();
@@ -83,7 +100,20 @@ export class Outbox {
     if (prefix === undefined) throw new GrapevineError('SIGNED_OUT', 'No user has signed in.');
     // The key at the end tells apart what two tabs store in the same moment.
     await this.#storage.setItem(`${prefix}${place}/${draft.idempotencyKey}`, JSON.stringify(draft));
+    this.#report('waiting', draft);
     this.#wake();
+  }
+
+  /** The messages that wait to be sent, oldest first, including those of other tabs. */
+  async waiting(): Promise<readonly UnsentMessage[]> {
+    const texts = await Promise.all((await this.#keys()).map((key) => this.#storage.getItem(key)));
+    return texts.flatMap((text) => (text === null ? [] : unsentFrom(JSON.parse(text))));
+  }
+
+  /** Calls `listener` for each message that this tab stores, sends or finds refused. Returns a function that ends this. */
+  watch(listener: (change: OutboxChange) => void): () => void {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
   }
 
   /** How many messages wait to be sent, including those of other tabs. */
@@ -156,11 +186,19 @@ export class Outbox {
         else failure = reason;
         continue;
       }
-      if (error !== undefined) await this.#refuse(draft, errorFrom(error, 'The message was refused.'));
+      const refusal = error === undefined ? undefined : errorFrom(error, 'The message was refused.');
+      if (refusal !== undefined) await this.#refuse(draft, refusal);
       await this.#storage.removeItem(key);
+      this.#report(refusal === undefined ? 'sent' : 'refused', draft, refusal);
     }
     if (failure !== undefined) throw failure;
     return true;
+  }
+
+  /** Listeners run in microtasks of their own, so that their errors do not stop the outbox. */
+  #report(state: OutboxChange['state'], draft: Draft, error?: GrapevineError): void {
+    for (const listener of this.#listeners)
+      queueMicrotask(() => listener({ state, message: unsentFrom(draft), error }));
   }
 
   /** An error of the application's function becomes an uncaught one, and does not stop the outbox. */

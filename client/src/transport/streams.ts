@@ -41,7 +41,7 @@ export class Streams {
   constructor(api: Api, socket: SocketSource | undefined = globalThis.WebSocket) {
     this.#api = api;
     this.#socket = socket;
-    api.session?.onEnded(() => this.useToken(undefined));
+    api.session?.onEnded(() => this.switchToken(undefined));
   }
 
   /** Throws `TypeError` if streams cannot work on this platform. */
@@ -51,7 +51,7 @@ export class Streams {
   }
 
   /** A connection keeps the permissions of its token. So if `token` is another one, all streams return, and their readers open them again. */
-  useToken(token: string | undefined): void {
+  switchToken(token: string | undefined): void {
     if (token === this.#token) return;
     this.#token = token;
     this.#connections = [];
@@ -180,7 +180,7 @@ export class Streams {
 
   /** Returns a connection with room for a subscription, if necessary a new one. */
   #connection([Socket, token]: Access): LiveConnection {
-    this.useToken(token);
+    this.switchToken(token);
     this.#connections = this.#connections.filter(({ isLost }) => !isLost);
     const open = this.#connections.find(({ hasRoom }) => hasRoom);
     if (open !== undefined) return open;
