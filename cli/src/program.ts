@@ -56,7 +56,8 @@ export async function runProgram(args: readonly string[], context: Context): Pro
   }
 }
 
-function buildProgram(context: Context, setExitCode: SetExitCode): Command {
+/** Defines all commands, and runs none. */
+export function buildProgram(context: Context, setExitCode: SetExitCode): Command {
   const { version, commit } = release();
   const program = new Command('grapevine')
     .description('Publish at any node, read at any other, and prove that all replicas hold the same messages.')

@@ -5,10 +5,16 @@ import { startCluster, stopCluster } from '../e2e/cluster.ts';
 import { scrape } from '../e2e/metrics.ts';
 import { temporaryFolder } from '../fixtures/temporary-folder.ts';
 import { root } from '../runner/test-files.ts';
+import { commandsPage } from './commands-page.ts';
+import { configurationPage } from './configuration-page.ts';
 import { errorsPage } from './errors-page.ts';
+import { libraryPage } from './library-page.ts';
 import { everyProcess, metricsPage } from './metrics-page.ts';
 
 writeFileSync(join(root, 'docs/errors.md'), errorsPage());
+writeFileSync(join(root, 'docs/reference/configuration.md'), configurationPage());
+writeFileSync(join(root, 'docs/reference/commands.md'), commandsPage());
+writeFileSync(join(root, 'docs/reference/library.md'), libraryPage());
 
 await using resources = new AsyncDisposableStack();
 const { path: dataDir } = resources.use(await temporaryFolder());

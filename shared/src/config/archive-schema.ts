@@ -76,4 +76,5 @@ export const archive = z
         'Message bodies of this age are removed from the node and then read from the archive. Higher: more disk space, fewer slow reads.',
       ),
   })
-  .prefault({});
+  .prefault({})
+  .describe('Where nodes store message bodies that they may then remove from their disks: NATS JetStream or S3.');

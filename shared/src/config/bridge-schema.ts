@@ -38,7 +38,7 @@ const natsServer = {
   password,
   passwordFile: file.optional().describe('File that contains only the password.'),
   token: z.string().min(1).max(1_024).optional().describe('Token, instead of a user name.'),
-  tls: clientTls,
+  tls: clientTls.describe('Certificates for TLS.'),
   stream: z
     .string()
     .regex(/^[^\s.*>/\\]{1,255}$/, 'expected the name of a stream: no spaces and none of . * > / \\')
@@ -50,7 +50,7 @@ const redis = z
     url: redisUrl,
     password,
     passwordFile: file.optional().describe('File that contains only the password.'),
-    tls: clientTls,
+    tls: clientTls.describe('Certificates for rediss://.'),
     key: z.string().min(1).max(512).describe('Key of the stream.'),
   })
   .refine(tlsIsUsed, tlsIsUnused);
@@ -121,10 +121,12 @@ const outgoing = z
           .default('{topic}')
           .describe('Subject of the copies. {topic} stands for the topic, with dots instead of slashes.'),
       })
-      .optional(),
+      .optional()
+      .describe('The stream of NATS JetStream to write to.'),
     redis: redis
       .safeExtend({ trim: trim.optional().describe('Removes old entries, also if they have not been read.') })
-      .optional(),
+      .optional()
+      .describe('The Redis stream to write to.'),
   })
   .refine(({ nats, redis, to }) => isOne(nats, redis, to), 'expected nats, redis or to')
   .refine(({ topics, to }) => to === undefined || !topics.includes(to.topic), {
@@ -155,9 +157,10 @@ const incoming = z
             'Copies only messages with this subject, in which * stands for one part and > for all further ones. Default: all.',
           ),
       })
-      .optional(),
-    redis: redis.optional(),
-    postgres: outbox.optional(),
+      .optional()
+      .describe('The stream of NATS JetStream to read.'),
+    redis: redis.optional().describe('The Redis stream to read.'),
+    postgres: outbox.optional().describe('The outbox table of PostgreSQL to read.'),
   })
   .refine(({ nats, redis, postgres }) => isOne(nats, redis, postgres), 'expected nats, redis or postgres')
   .refine(({ postgres, start = 'all' }) => postgres === undefined || start === 'all', {
@@ -167,10 +170,9 @@ const incoming = z
 
 const route = z.discriminatedUnion('direction', [outgoing, incoming], { error: 'expected direction: out or in' });
 
-/** `grapevine bridge`. */
 export const bridge = z
   .strictObject({
-    host: host.prefault('127.0.0.1'),
+    host: host.prefault('127.0.0.1').describe('Address to listen on; 0.0.0.0 or :: for all addresses.'),
     port: port.default(8_085).describe('Port of the health checks and metrics.'),
     gateway: baseUrl.default('http://127.0.0.1:8080').describe('Base URL of the gateway.'),
     tokenFile: file
@@ -186,4 +188,5 @@ export const bridge = z
       .default({})
       .describe('Routes by name.'),
   })
-  .prefault({});
+  .prefault({})
+  .describe('The service that copies messages to and from other systems: `grapevine bridge`.');

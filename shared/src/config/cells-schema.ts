@@ -9,7 +9,11 @@ const maxClaimValues = 10_000;
 
 const cell = z.strictObject({
   upstreams: z
-    .object({ web: upstream, mobile: upstream, service: upstream.optional() })
+    .object({
+      web: upstream.describe('Its web BFF.'),
+      mobile: upstream.describe('Its mobile BFF.'),
+      service: upstream.optional().describe('Its BFF for services.'),
+    })
     .catchall(upstream)
     .describe('Its BFFs, and services of your own that differ by cell. Same format as `gateway.upstreams`.'),
   edgeKeyFile: file.describe('The `secrets.edgeKeyFile` of its BFFs. No other cell may have these passphrases.'),

@@ -38,7 +38,8 @@ export const cors = z
       ),
     methods: z
       .array(z.enum(['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE']))
-      .default(['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE']),
+      .default(['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE'])
+      .describe('Methods that pages of these origins may use.'),
     requestHeaders: z
       .array(name)
       .max(64)

@@ -60,8 +60,8 @@ const redis = z
 
 export const gateway = z
   .strictObject({
-    host: host.prefault('127.0.0.1'),
-    port: port.default(8_080),
+    host: host.prefault('127.0.0.1').describe('Address to listen on; 0.0.0.0 or :: for all addresses.'),
+    port: port.default(8_080).describe('Port for clients.'),
     healthPath: z
       .string()
       .regex(/^\/[\w.~/-]*$/, 'expected a path such as /healthz')
@@ -75,7 +75,7 @@ export const gateway = z
       .describe(
         'Address of the admin listener. It has no authentication, and its clients can also purge the cache: use a loopback address or a network that only operators can reach.',
       ),
-    adminPort: port.default(9_080),
+    adminPort: port.default(9_080).describe('Port of the admin listener, which serves health checks and metrics.'),
     workers: z
       .union([z.literal('auto'), z.int().min(1).max(64)])
       .default('auto')
@@ -143,7 +143,8 @@ export const gateway = z
           .describe('Verified tokens to cache, about 2 KB each. A long token counts as several.'),
       })
       .superRefine(requireDistinctIssuers)
-      .prefault({}),
+      .prefault({})
+      .describe('How the gateway verifies tokens and API keys.'),
     revocations,
     ipAccess: z
       .strictObject({
@@ -153,13 +154,16 @@ export const gateway = z
           'Proxies in front of the gateway whose `X-Forwarded-For` and `X-Forwarded-Proto` are trusted. List only proxies that set these headers themselves.',
         ),
       })
-      .prefault({}),
+      .prefault({})
+      .describe('Which addresses may send requests, and which are proxies.'),
     upstreams: z
       .object({
-        web: upstream.default(['http://127.0.0.1:8081']),
-        mobile: upstream.default(['http://127.0.0.1:8082']),
+        web: upstream.default(['http://127.0.0.1:8081']).describe('The web BFF.'),
+        mobile: upstream.default(['http://127.0.0.1:8082']).describe('The mobile BFF.'),
         // Configurations of earlier releases list their upstreams without this one, and may not run the service.
-        service: upstream.optional(),
+        service: upstream
+          .optional()
+          .describe('The BFF for services. Default: http://127.0.0.1:8083 if `upstreams` is not set, else none.'),
       })
       .catchall(upstream)
       .prefault({ service: ['http://127.0.0.1:8083'] })
@@ -182,8 +186,8 @@ export const gateway = z
       ),
     rateLimit: z
       .strictObject({
-        principal: rate(500, 1_000),
-        address: rate(1_000, 2_000),
+        principal: rate(500, 1_000).describe('Limit for each principal.'),
+        address: rate(1_000, 2_000).describe('Limit for each client address.'),
         costPerRequest: z
           .int()
           .min(1)
@@ -200,7 +204,8 @@ export const gateway = z
           .describe('Principals and addresses to track, about 200 bytes each.'),
         redis,
       })
-      .prefault({}),
+      .prefault({})
+      .describe('Rate limits; requests over them get 429.'),
     cache: z
       .strictObject({
         maxBytes: z
@@ -245,7 +250,12 @@ export const gateway = z
           .max(100_000)
           .default(20)
           .describe('Minimum number of requests in the window before the ratio applies.'),
-        windowMs: z.int().min(100).max(600_000).default(10_000),
+        windowMs: z
+          .int()
+          .min(100)
+          .max(600_000)
+          .default(10_000)
+          .describe('Time over which requests and failures are counted.'),
         resetMs: z
           .int()
           .min(100)
@@ -253,7 +263,8 @@ export const gateway = z
           .default(2_000)
           .describe('Time that the breaker stays open before it lets one request through as a test.'),
       })
-      .prefault({}),
+      .prefault({})
+      .describe('Circuit breaker of each upstream instance.'),
     ejection: z
       .strictObject({
         failures: z
@@ -273,7 +284,8 @@ export const gateway = z
             'Duration of the first ejection. If the instance fails again immediately, each further ejection is longer by this time.',
           ),
       })
-      .prefault({}),
+      .prefault({})
+      .describe('Takes an instance that keeps failing out of the balancing.'),
     healthCheck: z
       .strictObject({
         path: healthCheckPath
@@ -301,7 +313,8 @@ export const gateway = z
           .default(1)
           .describe('Consecutive successful checks after which an instance is healthy again.'),
       })
-      .prefault({}),
+      .prefault({})
+      .describe('Active health checks of upstream instances.'),
     retry: z
       .strictObject({
         attempts: z
@@ -325,7 +338,8 @@ export const gateway = z
           .default(25)
           .describe('Mean delay before the first retry at the same instance; doubles with each further retry.'),
       })
-      .prefault({}),
+      .prefault({})
+      .describe('Retries of failed requests to upstreams.'),
     deadlineMs: z
       .int()
       .min(10)
@@ -361,7 +375,8 @@ export const gateway = z
             'Event loop delay above which a process rejects the requests of its busy routes with 503, except those of operators. Higher: responses become slower before load shedding begins.',
           ),
       })
-      .prefault({}),
+      .prefault({})
+      .describe('Load shedding.'),
     maxConnections: z
       .int()
       .min(1)
@@ -436,4 +451,5 @@ export const gateway = z
       }
     }
   })
-  .prefault({});
+  .prefault({})
+  .describe('The gateway, through which all clients connect: `grapevine gateway`.');

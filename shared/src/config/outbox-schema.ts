@@ -46,7 +46,7 @@ export const outbox = z
       .optional()
       .describe('Password. Set it in the environment, or use passwordFile, to keep it out of the file.'),
     passwordFile: file.optional().describe('File that contains only the password.'),
-    tls: clientTls,
+    tls: clientTls.describe('Certificates for sslmode=verify-full.'),
     schema: name.default('public').describe('Schema of the table, without quotes.'),
     table: name.default('outbox').describe('Name of the table, without quotes.'),
     keepSeconds: z

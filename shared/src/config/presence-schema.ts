@@ -45,6 +45,7 @@ export const presenceSchema = z
       .default(100_000)
       .describe('Topics whose signals or members the clients of one BFF read. It keeps the list of each in memory.'),
   })
-  .prefault({});
+  .prefault({})
+  .describe('Limits of signals and presence, at each BFF.');
 
 export type PresenceConfig = z.output<typeof presenceSchema>;

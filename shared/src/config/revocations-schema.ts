@@ -18,7 +18,8 @@ export const revocations = z
         'Whether a gateway that has not loaded the revocations since its start is not ready, and responds to credentials with 503. false: it accepts revoked credentials until it reaches the cluster.',
       ),
   })
-  .prefault({});
+  .prefault({})
+  .describe('How the gateway learns which credentials were revoked.');
 
 /** How the paths of each BFF's API begin. An upstream with such a name but other routes is somebody's own service. */
 const apiPaths = { mobile: '/mobile/', web: '/web/', service: '/grapevine.v1.' };

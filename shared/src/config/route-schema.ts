@@ -42,8 +42,8 @@ const headerRules = z
 const headerCondition = z.union([
   z.literal('absent'),
   z.literal('present'),
-  z.strictObject({ contains: headerValue }),
-  z.strictObject({ equals: headerValue }),
+  z.strictObject({ contains: headerValue.describe('Text that the value must contain.') }),
+  z.strictObject({ equals: headerValue.describe('Text that the value must be.') }),
 ]);
 
 /**
@@ -51,9 +51,11 @@ const headerCondition = z.union([
  * enough.
  */
 const scopeRules = z.strictObject({
-  read: scope,
-  write: scope,
-  ...Object.fromEntries(methods.map((one) => [one, scope.optional()])),
+  read: scope.describe('For GET, HEAD and OPTIONS.'),
+  write: scope.describe('For all other methods.'),
+  ...Object.fromEntries(
+    methods.map((one) => [one, scope.optional().describe(`For ${one}, instead of \`read\` or \`write\`.`)]),
+  ),
 } as { read: typeof scope; write: typeof scope } & Record<(typeof methods)[number], z.ZodOptional<typeof scope>>);
 
 const scopeForAll = scope.transform((needed): z.output<typeof scopeRules> => ({ read: needed, write: needed }));

@@ -18,7 +18,8 @@ const log = z
       .default('info')
       .describe('Least severe level to log.'),
   })
-  .prefault({});
+  .prefault({})
+  .describe('What every process logs.');
 
 const tracing = z
   .strictObject({
@@ -36,7 +37,8 @@ const tracing = z
         'Share of requests to trace. If the client sends a trace context, its sampled flag decides instead. Higher: more work for every process and the collector.',
       ),
   })
-  .prefault({});
+  .prefault({})
+  .describe('OpenTelemetry traces of requests.');
 
 const secrets = z
   .strictObject({
@@ -59,7 +61,8 @@ const secrets = z
         'A new passphrase in these files is accepted immediately and used after this time; a removed one is accepted for twice this time. Must be at least twice the time until a changed file has reached every process. Higher: a leaked key stays valid for longer.',
       ),
   })
-  .prefault({});
+  .prefault({})
+  .describe('Files with the keys that the services share.');
 
 const gossip = z
   .strictObject({
@@ -122,7 +125,8 @@ const gossip = z
         'A member that has been dead or has left for this long is removed from the list. Higher: the halves of a partitioned cluster reconnect after longer partitions, but members that never return stay listed for longer.',
       ),
   })
-  .prefault({});
+  .prefault({})
+  .describe('How nodes exchange messages and detect failures.');
 
 const scrub = z
   .strictObject({
@@ -147,7 +151,8 @@ const scrub = z
       .default(60_000)
       .describe('Milliseconds between two complete checks. Lower: small stores are read almost continuously.'),
   })
-  .prefault({});
+  .prefault({})
+  .describe('How a node checks its stored data in the background, and compares it with that of its peers.');
 
 /** Ten years: more than anyone needs, and the number of seconds still fits into four bytes. */
 const maxRetentionSeconds = 10 * 366 * 24 * 3_600;
@@ -210,7 +215,8 @@ const queues = z
         'Milliseconds for which a worker has a job without extending its lease. Higher: the jobs of a worker that dies wait longer.',
       ),
   })
-  .prefault({});
+  .prefault({})
+  .describe('Work queues.');
 
 const node = z
   .strictObject({
@@ -223,8 +229,8 @@ const node = z
       .describe(
         'Address at which others reach this node. Default: `host`, or the first address of the machine that is not loopback if `host` is 0.0.0.0 or ::.',
       ),
-    httpPort: port.min(1).default(7_101),
-    udpPort: port.min(1).default(7_201),
+    httpPort: port.min(1).default(7_101).describe('Port for BFFs, peers that catch up, health checks and metrics.'),
+    udpPort: port.min(1).default(7_201).describe('Port for gossip.'),
     tls: tls.describe(
       'Serves HTTPS only, and only to callers with a certificate from an authority in `caFile`. The node also presents its certificate to peers. The files are reloaded when they change.',
     ),
@@ -282,11 +288,12 @@ const node = z
       }
     }
   })
-  .prefault({});
+  .prefault({})
+  .describe('A node, which stores and replicates messages: `grapevine node`.');
 
 const bff = (defaultPort: number) => ({
-  host: host.prefault('127.0.0.1'),
-  port: port.default(defaultPort),
+  host: host.prefault('127.0.0.1').describe('Address to listen on; 0.0.0.0 or :: for all addresses.'),
+  port: port.default(defaultPort).describe('Port of the API, health checks and metrics.'),
   tls: tls.describe(
     'Serves HTTPS only, and the API only to gateways with a certificate from an authority in `caFile`; set `gateway.upstreamTls` as well. The files are reloaded when they change.',
   ),
@@ -376,11 +383,18 @@ const bffWeb = z
       ),
     slowReaderMs,
   })
-  .prefault({});
+  .prefault({})
+  .describe('The BFF with the GraphQL API and the console: `grapevine bff-web`.');
 
-const bffMobile = z.strictObject({ ...bff(8_082) }).prefault({});
+const bffMobile = z
+  .strictObject({ ...bff(8_082) })
+  .prefault({})
+  .describe('The BFF with the REST API: `grapevine bff-mobile`.');
 
-const bffService = z.strictObject({ ...bff(8_083), slowReaderMs }).prefault({});
+const bffService = z
+  .strictObject({ ...bff(8_083), slowReaderMs })
+  .prefault({})
+  .describe('The BFF with the gRPC and Connect API: `grapevine bff-service`.');
 
 export const configSchema = z.strictObject({
   cell: cellName

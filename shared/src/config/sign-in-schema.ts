@@ -48,7 +48,10 @@ export const signIn = z
         'Time after which a user must sign in again. Higher: changed permissions and accounts that the provider has locked stay in effect for longer.',
       ),
     rate: z
-      .strictObject({ perSecond: z.int().min(1).max(10_000), burst: z.int().min(1).max(100_000) })
+      .strictObject({
+        perSecond: z.int().min(1).max(10_000).describe('Sustained requests per second.'),
+        burst: z.int().min(1).max(100_000).describe('Requests that may arrive in a burst; at least `perSecond`.'),
+      })
       .refine(({ perSecond, burst }) => burst >= perSecond, {
         path: ['burst'],
         error: 'expected at least as many as perSecond',

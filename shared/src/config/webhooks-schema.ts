@@ -93,10 +93,9 @@ const endpoint = z.strictObject({
     .describe('Most requests at the same time. Higher: more load on the receiver.'),
 });
 
-/** `grapevine webhooks`. */
 export const webhooks = z
   .strictObject({
-    host: host.prefault('127.0.0.1'),
+    host: host.prefault('127.0.0.1').describe('Address to listen on; 0.0.0.0 or :: for all addresses.'),
     port: port.default(8_084).describe('Port of the health checks and metrics.'),
     gateway: baseUrl.default('http://127.0.0.1:8080').describe('Base URL of the gateway.'),
     tokenFile: file
@@ -113,4 +112,5 @@ export const webhooks = z
       .default({})
       .describe('Endpoints by name.'),
   })
-  .prefault({});
+  .prefault({})
+  .describe('The service that sends messages to HTTP endpoints: `grapevine webhooks`.');

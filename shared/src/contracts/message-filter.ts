@@ -17,7 +17,11 @@ export const messageFilterSchema = z
     author: fieldText(1, entryLimits.author).optional(),
     headers: fewHeaders
       .pipe(z.record(headerNameSchema, fieldText(0, entryLimits.headerValue)))
-      .meta({ type: 'object', additionalProperties: { type: 'string' } })
+      .meta({
+        type: 'object',
+        additionalProperties: { type: 'string' },
+        description: 'Values by the lower-case names of headers.',
+      })
       .optional(),
   })
   .refine(

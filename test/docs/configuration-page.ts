@@ -1,0 +1,120 @@
+import { stringify } from 'yaml';
+import {
+  configSections,
+  formsOf,
+  isSchema,
+  nameOfForm,
+  optionsOf,
+  type Schema,
+  type Section,
+  shapeOf,
+} from './config-sections.ts';
+import { blocks, code, linkTo, prose, table } from './markdown.ts';
+
+const introduction = `# Configuration
+
+All services read the same YAML file, which \`--config\` names, and use the sections that concern them. Environment variables override the file, and the file
+overrides the defaults.
+
+\`\`\`yaml
+gateway:
+  port: 8443
+  rateLimit:
+    principal: { perSecond: 50, burst: 100 }
+\`\`\`
+
+- The value of a variable is YAML, so it can also be a list or a whole section: \`GRAPEVINE_NODE__SEEDS='[a.example:7201, b.example:7201]'\`. Options in the items of a list
+  have no variables of their own.
+- \`NAME\` stands for a name that you choose, and \`[]\` for an item of a list. Names of options end with their unit: \`Ms\` is milliseconds.
+- Sections with the same options, such as \`node.tls\` and \`bffWeb.tls\`, link to one table. The names of their variables follow their own paths.
+- [\`grapevine config check\`](commands.md#grapevine-config-check) lists all problems of a file, and [\`grapevine config schema\`](commands.md#grapevine-config-schema) prints a
+  JSON Schema for editors.
+
+\`node test/docs/main.ts\` generates this page from the schemas in \`shared/src/config\`.`;
+
+/** A longer default, such as the built-in routes, does not fit into a table. In characters. */
+const longestDefault = 500;
+const formats: Readonly<Record<string, string>> = {
+  uri: 'URL',
+  date: 'date',
+  'date-time': 'time',
+  ipv4: 'IP address',
+  ipv6: 'IP address',
+  cidrv4: 'network',
+  cidrv6: 'network',
+};
+
+/** Returns the section that lists the options of an object. */
+type FindSection = (schema: Schema) => Section | undefined;
+
+/** The content of docs/reference/configuration.md. */
+export function configurationPage(): string {
+  const sections = configSections();
+  const byShape = new Map(sections.map((section) => [shapeOf(section.schema), section]));
+  const find: FindSection = (schema) => byShape.get(shapeOf(schema));
+  return `${blocks(introduction, ...sections.map((section) => sectionText(section, find)))}\n`;
+}
+
+function sectionText(section: Section, find: FindSection): string {
+  const { path, description = '', schema } = section;
+  const rows = optionsOf(schema).map(([name, option]) => {
+    const variable = option.properties === undefined ? variableOf([...path, name]) : undefined;
+    return [
+      code(name),
+      valuesOf(option, find),
+      schema.required?.includes(name) ? 'required' : defaultOf(option),
+      [prose(option.description ?? ''), variable && code(variable)].filter(Boolean).join('<br>'),
+    ];
+  });
+  return blocks(
+    `${path.length > 1 ? '###' : '##'} ${headingOf(section)}`,
+    prose(description),
+    table(['option', 'values', 'default', 'description and variable'], rows),
+  );
+}
+
+function headingOf({ path, form }: Section): string {
+  if (path.length === 0) return 'Top level';
+  const name = code(path.join('.').replaceAll('.[]', '[]'));
+  return form === undefined ? name : `${name} with ${code(form)}`;
+}
+
+/** Undefined for options at the top level and in lists, which no variable can set. */
+function variableOf(path: readonly string[]): string | undefined {
+  if (path.length < 2 || path.includes('[]')) return undefined;
+  return `GRAPEVINE_${path.map((step) => step.replace(/(?<=[a-z0-9])[A-Z]/g, '_$&').toUpperCase()).join('__')}`;
+}
+
+function defaultOf({ default: value }: Schema): string {
+  if (value === undefined) return '';
+  const text = stringify(value, { collectionStyle: 'flow', flowCollectionPadding: false, lineWidth: 0 }).trim();
+  if (text === '{}') return '';
+  return text.length > longestDefault ? 'built in' : code(text);
+}
+
+function valuesOf(schema: Schema, find: FindSection): string {
+  const forms = formsOf(schema);
+  const texts = forms.flatMap((form) => {
+    const choices = form.enum ?? (form.const === undefined ? undefined : [form.const]);
+    if (choices !== undefined) return choices.map((choice) => code(String(choice)));
+    if (form.properties === undefined) return typeOf(form, find);
+    const text = forms.length === 1 ? 'section' : code(`{${nameOfForm(form)}}`);
+    const section = find(form);
+    return section === undefined ? text : linkTo(headingOf(section), text);
+  });
+  return new Intl.ListFormat('en-GB', { type: 'disjunction' }).format(new Set(texts));
+}
+
+function typeOf(schema: Schema, find: FindSection): string {
+  const { type, format = '', items, additionalProperties: values } = schema;
+  if (isSchema(items)) return `list${range(schema.minItems, schema.maxItems, ' items')} of ${valuesOf(items, find)}`;
+  if (isSchema(values)) return `map of ${valuesOf(values, find)}`;
+  if (type === 'string') return formats[format] ?? `text${range(undefined, schema.maxLength, ' characters')}`;
+  return `${type}${range(schema.minimum, schema.maximum)}`;
+}
+
+function range(min: number | undefined, max: number | undefined, unit = ''): string {
+  const [from, to] = [min, max === Number.MAX_SAFE_INTEGER ? undefined : max].map((one) => one?.toLocaleString('en'));
+  if (to === undefined) return from === undefined || unit !== '' ? '' : ` (at least ${from})`;
+  return ` (${from ?? 'up'} to ${to}${unit})`;
+}
