@@ -8,6 +8,7 @@ import { root } from './test-files.ts';
 const compilerNotes = 'node_modules/.cache/tsc.tsbuildinfo';
 const clientNotes = 'node_modules/.cache/tsc-client.tsbuildinfo';
 const consoleNotes = 'node_modules/.cache/tsc-console.tsbuildinfo';
+const chatNotes = 'node_modules/.cache/tsc-chat.tsbuildinfo';
 
 const checks = [
   {
@@ -21,6 +22,10 @@ const checks = [
   {
     name: 'types of the console',
     command: ['tsc', '--noEmit', '--project', 'bff-web/console', '--incremental', '--tsBuildInfoFile', consoleNotes],
+  },
+  {
+    name: 'types of the chat example',
+    command: ['tsc', '--noEmit', '--project', 'docs/examples/chat', '--incremental', '--tsBuildInfoFile', chatNotes],
   },
   { name: 'lint and formatting', command: ['biome', 'check', '--error-on-warnings', '.'] },
 ] as const;

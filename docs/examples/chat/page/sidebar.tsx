@@ -1,0 +1,49 @@
+import { type User, userKey } from 'grapevine/client';
+import { useCount, useGrapevine, useTopicState } from 'grapevine/react';
+import { Online } from './online.tsx';
+import { Avatar, nameOf } from './person.tsx';
+import { Problem, useAction } from './problem.tsx';
+import { readTopic, roomsOf, roomTopic } from './topics.ts';
+import './sidebar.css';
+
+export function Sidebar({ user, page }: { user: User; page: string }) {
+  const { session } = useGrapevine();
+  const { state: read } = useTopicState<string>(readTopic(user));
+  const { run, error } = useAction();
+  return (
+    <header className="sidebar">
+      <p className="brand">Team chat</p>
+      <nav aria-label="Pages">
+        {roomsOf(user).map((room) => (
+          <a key={room} href={`#${room}`} aria-current={room === page && 'page'}>
+            # {room}
+            {read && room !== page && <Unread room={room} since={read.get(userKey(user.id, room))?.body} />}
+          </a>
+        ))}
+        <a href="#orders" aria-current={page === 'orders' && 'page'}>
+          Orders
+        </a>
+      </nav>
+      <Online user={user} />
+      <div className="account">
+        <Avatar principal={user.id} />
+        <span>{nameOf(user.id)}</span>
+        <button type="button" onClick={() => run(session.signOut())}>
+          Sign out
+        </button>
+      </div>
+      <Problem error={error} />
+    </header>
+  );
+}
+
+function Unread({ room, since }: { room: string; since: string | undefined }) {
+  const { count, exact } = useCount(roomTopic(room), since);
+  if (count === 0) return null;
+  return (
+    <span className="badge">
+      {exact ? count : `${count}+`}
+      <span className="unseen"> unread</span>
+    </span>
+  );
+}

@@ -1,0 +1,39 @@
+/** Starts the whole application, and stops it on Ctrl-C. Every start begins with empty data. */
+import { once } from 'node:events';
+import { mkdtempDisposable } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import process from 'node:process';
+import { connect } from 'grapevine/client';
+import { startCluster } from './cluster.ts';
+import { writeConfig } from './config.ts';
+import { servePages } from './pages.ts';
+import { startProvider } from './provider.ts';
+import { workOnOrders } from './worker.ts';
+
+const stop = new AbortController();
+const stopped = once(stop.signal, 'abort');
+for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, () => stop.abort());
+
+async function run(port: number): Promise<void> {
+  const publicUrl = `http://localhost:${port}`;
+  await using folder = await mkdtempDisposable(join(tmpdir(), 'grapevine-chat-'));
+  await using pages = await servePages(folder.path);
+  await using provider = await startProvider(publicUrl);
+  const configFile = await writeConfig(folder.path, { publicUrl, pagesUrl: pages.url, provider });
+  await using cluster = await startCluster(port, folder.path, configFile);
+
+  // In production, give the worker and the provider tokens of their own, with only the scopes that they need.
+  const backend = connect({ url: cluster.url, token: cluster.operatorToken });
+  provider.refuse(async (principal) => (await backend.revocations({ id: principal })).total > 0);
+  const worker = workOnOrders(backend);
+
+  console.log(
+    `The chat is at ${publicUrl}\nOpen it in a private window too, as a second user. Ctrl-C stops everything.`,
+  );
+  await Promise.race([stopped, cluster.ended, worker]);
+  backend.close();
+  await worker;
+}
+
+await run(Number(process.env['PORT'] ?? 8080));

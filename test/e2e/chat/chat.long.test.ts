@@ -1,0 +1,192 @@
+/** The chat example and `grapevine/react`, as two users see them in Chromium. Saves screenshots in test/output/chat. */
+
+import assert from 'node:assert/strict';
+import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { join } from 'node:path';
+import process from 'node:process';
+import { createInterface } from 'node:readline';
+import { after, before, test } from 'node:test';
+import { promisify } from 'node:util';
+import { freeBasePort } from '../../fixtures/free-base-port.ts';
+import { root } from '../../runner/test-files.ts';
+import { startBrowser } from '../console/browser.ts';
+import { ChatUser } from './chat-user.ts';
+
+const resources = new AsyncDisposableStack();
+let app: ChildProcess;
+let url: string;
+let designer: ChatUser;
+let moderator: ChatUser;
+
+before(async () => {
+  // The two steps of `npm run chat`.
+  await promisify(execFile)(process.execPath, [join(root, 'bin/setup.js'), '--package']);
+  const port = await freeBasePort(1);
+  url = `http://localhost:${port}`;
+  const env = { ...process.env, PORT: `${port}`, NODE_TEST_CONTEXT: undefined };
+  const main = join(root, 'docs/examples/chat/server/main.ts');
+  app = spawn(process.execPath, [main], { env, stdio: ['ignore', 'pipe', 'inherit'] });
+  resources.defer(() => void app.kill());
+  let isReady = false;
+  for await (const line of createInterface(app.stdout)) {
+    isReady = line.includes(url);
+    if (isReady) break;
+  }
+  assert.ok(isReady, 'the application prints its address');
+  const browser = resources.adopt(await startBrowser(), (one) => one.close());
+  designer = await ChatUser.open(browser, url, { width: 390, height: 720 });
+  moderator = await ChatUser.open(browser, url, { width: 960, height: 600 });
+});
+after(() => resources.disposeAsync());
+
+test('users sign in, and see each other online', async () => {
+  await designer.shows('An example application');
+  await designer.picture('welcome-narrow');
+  await designer.signIn('designer');
+  await moderator.signIn('moderator');
+  await designer.online('Moderator').waitFor();
+  await moderator.online('Designer').waitFor();
+});
+
+test('one user sees the other type, write, edit and delete', async () => {
+  await moderator.typeUntil(designer, 'Moderator is typing');
+  await moderator.write('Good mornign! Is the new logo ready?');
+  await moderator.write('Wrong room');
+  await designer.entry('Wrong room').waitFor();
+  assert.equal(await designer.page.getByRole('button', { name: /Edit|Delete/ }).count(), 0);
+
+  await moderator.edit('Good mornign', 'Good morning! Is the new logo ready?');
+  await designer.lists(['Good morning! Is the new logo ready?', 'Wrong room']);
+  await moderator.entry('Wrong room').getByRole('button', { name: 'Delete' }).click();
+  await designer.lists(['Good morning! Is the new logo ready?']);
+  await moderator.until(async () => !(await moderator.read('rooms/general')).includes('Wrong room'));
+});
+
+test('a small picture arrives, and a large one is refused', async () => {
+  const input = designer.page.getByLabel('Picture');
+  await input.setInputFiles({ name: 'large.png', mimeType: 'image/png', buffer: Buffer.alloc(200 * 1024) });
+  await designer.shows('at most 192 KiB');
+  await designer.write('Yes, here is the first draft:');
+  await input.setInputFiles({ name: 'logo.png', mimeType: 'image/png', buffer: await designer.drawLogo() });
+  const picture = moderator.page.getByAltText('logo.png');
+  await moderator.until(() => picture.evaluate((image) => image.naturalWidth === 480));
+});
+
+test('what is written offline is shown at once, and sent once when the connection is back', async () => {
+  const before = ['Good morning! Is the new logo ready?', 'Yes, here is the first draft:'];
+  await designer.entry(before[1]).getByRole('button', { name: 'Edit' }).waitFor();
+  await designer.goOffline();
+  await designer.write('I am on the train, more soon.');
+  await designer.edit(before[1], 'Yes, here it is:');
+  await designer.shows('You are offline');
+  await designer.entry('Yes, here it is:').getByText('Sending…').waitFor();
+  await designer.picture('offline-narrow');
+  await moderator.write('Looks great. I will order coffee to celebrate.');
+  await designer.goOnline();
+
+  const all = [
+    before[0],
+    'Yes, here it is:',
+    'Looks great. I will order coffee to celebrate.',
+    'I am on the train, more soon.',
+  ];
+  await moderator.lists(all);
+  await designer.lists(all);
+  await designer.page
+    .getByText(/You are offline|Sending…/)
+    .first()
+    .waitFor({ state: 'detached' });
+});
+
+test('rooms count their unread messages', async () => {
+  await designer.visit('# design');
+  await designer.write('Purple or green?');
+  await designer.write('Both!');
+  await moderator.link('# design 2 unread').waitFor();
+  await designer.visit('# general');
+  await designer.entry('on the train').waitFor();
+  await designer.typeUntil(moderator, 'Designer is typing');
+  await moderator.picture('chat-wide');
+  await designer.picture('chat-narrow');
+
+  await moderator.visit('# design');
+  await moderator.lists(['Purple or green?', 'Both!']);
+  await moderator.visit('# general');
+  await designer.visit('# design');
+  await designer.write('One more');
+  await moderator.link('# design 1 unread').waitFor();
+});
+
+test('scrolling up loads older messages, with their edits in place', async () => {
+  const notes = Array.from({ length: 70 }, (_, i) => `Note ${i}`);
+  await moderator.visit('# engineering');
+  await moderator.write('Frist');
+  await moderator.entry('Frist').getByRole('button', { name: 'Edit' }).waitFor();
+  await moderator.publish('rooms/engineering', notes);
+  await moderator.entry('Note 69').waitFor();
+  await moderator.edit('Frist', 'First');
+  await moderator.entry('First').getByText('edited').waitFor();
+
+  await moderator.page.reload();
+  await moderator.lists(notes.slice(-29));
+  await moderator.until(async () => {
+    await moderator.page.getByRole('log').evaluate((log) => log.scrollTo(0, -log.scrollHeight));
+    return moderator.page.getByText('the beginning of the room').isVisible();
+  });
+  await moderator.lists(['First', ...notes]);
+});
+
+test('a private room is closed to others', async () => {
+  assert.equal(await designer.link('# engineering').count(), 0);
+  await designer.page.goto(`${url}/#engineering`);
+  await designer.shows('This room is private');
+  assert.match(await moderator.read('rooms/engineering'), /Note 1/);
+  assert.doesNotMatch(await designer.read('rooms/engineering'), /Note/);
+});
+
+test('an order reports its progress and its result, also after a reload', async () => {
+  await moderator.visit('Orders');
+  // Progress is not stored, and a busy machine can miss all of it.
+  await moderator.until(async () => {
+    await moderator.page.getByRole('button', { name: 'Place order' }).click();
+    const step = moderator.page.getByText(/Checking the stock|Packing|Printing the label/).first();
+    return step.waitFor({ timeout: 15_000 }).then(
+      () => true,
+      () => false,
+    );
+  });
+  await moderator.shows('Shipped as GV-');
+  await moderator.page.reload();
+  await moderator.shows('Shipped as GV-');
+  await moderator.picture('orders-wide');
+
+  await designer.visit('Orders');
+  await designer.page.getByLabel('Product').selectOption('Green tea');
+  await designer.page.getByRole('button', { name: 'Place order' }).click();
+  await designer.shows('1 × Green tea');
+  assert.equal(await designer.page.getByText('× Coffee beans').count(), 0);
+  await designer.picture('orders-narrow');
+});
+
+test('a banned user is signed out, and cannot sign in again', async () => {
+  assert.equal(await designer.page.getByRole('button', { name: /^Ban/ }).count(), 0);
+  moderator.page.once('dialog', (dialog) => void dialog.accept());
+  await moderator.page.getByRole('button', { name: 'Ban Designer' }).click();
+  await designer.shows('Your session has ended');
+  await moderator.online('Designer').waitFor({ state: 'detached' });
+  await designer.page.getByRole('button', { name: 'Sign in' }).click();
+  await designer.page.getByRole('button', { name: 'designer Banned', disabled: true }).waitFor();
+  await designer.picture('accounts-narrow');
+  await designer.page.getByRole('button', { name: /^developer/ }).click();
+  await moderator.online('Developer').waitFor();
+});
+
+test('users sign out, no page has reported an error, and Ctrl-C stops everything', async () => {
+  await moderator.page.getByRole('button', { name: 'Sign out' }).click();
+  await moderator.shows('Your session has ended');
+  assert.deepEqual([...designer.errors, ...moderator.errors], []);
+  app.kill('SIGINT');
+  assert.deepEqual(await once(app, 'exit'), [0, null]);
+  await assert.rejects(fetch(url));
+});
