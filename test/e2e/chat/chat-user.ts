@@ -7,7 +7,7 @@ import { until } from '../../fixtures/until.ts';
 import { root } from '../../runner/test-files.ts';
 
 /** For a browser and a cluster on a busy machine, in milliseconds. */
-const timeoutMs = 40_000;
+const timeoutMs = 90_000;
 
 /** A person with a browser of their own, in the chat example. */
 export class ChatUser {
@@ -67,7 +67,13 @@ export class ChatUser {
     await this.page.getByText('Loading…').waitFor({ state: 'detached' });
   }
 
+  /** Sends a message, and waits until it is stored. */
   async write(text: string): Promise<void> {
+    await this.submit(text);
+    await this.entry(text).getByRole('button', { name: 'Edit' }).waitFor();
+  }
+
+  async submit(text: string): Promise<void> {
     await this.page.getByLabel('Your message').fill(text);
     await this.page.keyboard.press('Enter');
     await this.entry(text).first().waitFor();

@@ -75,9 +75,8 @@ test('a small picture arrives, and a large one is refused', async () => {
 
 test('what is written offline is shown at once, and sent once when the connection is back', async () => {
   const before = ['Good morning! Is the new logo ready?', 'Yes, here is the first draft:'];
-  await designer.entry(before[1]).getByRole('button', { name: 'Edit' }).waitFor();
   await designer.goOffline();
-  await designer.write('I am on the train, more soon.');
+  await designer.submit('I am on the train, more soon.');
   await designer.edit(before[1], 'Yes, here it is:');
   await designer.shows('You are offline');
   await designer.entry('Yes, here it is:').getByText('Sending…').waitFor();
@@ -118,11 +117,25 @@ test('rooms count their unread messages', async () => {
   await moderator.link('# design 1 unread').waitFor();
 });
 
+test('a waiting message survives a reload, and a refused one shows why', async () => {
+  await designer.page.route('**/mobile/v1/outbox', (route) => route.abort());
+  await designer.submit('Patience');
+  await designer.page.reload();
+  await designer.entry('Patience').getByText('Sending…').waitFor();
+  await designer.page.unrouteAll();
+  await designer.entry('Patience').getByRole('button', { name: 'Edit' }).waitFor();
+  await designer.lists(['Purple or green?', 'Both!', 'One more', 'Patience']);
+
+  // The name becomes a header, which may have 1,024 bytes.
+  const file = { name: 'x'.repeat(2_000), mimeType: 'image/png', buffer: await designer.drawLogo() };
+  await designer.page.getByLabel('Picture').setInputFiles(file);
+  await designer.entry('Not sent').getByRole('alert').waitFor();
+});
+
 test('scrolling up loads older messages, with their edits in place', async () => {
   const notes = Array.from({ length: 70 }, (_, i) => `Note ${i}`);
   await moderator.visit('# engineering');
   await moderator.write('Frist');
-  await moderator.entry('Frist').getByRole('button', { name: 'Edit' }).waitFor();
   await moderator.publish('rooms/engineering', notes);
   await moderator.entry('Note 69').waitFor();
   await moderator.edit('Frist', 'First');
@@ -185,7 +198,11 @@ test('a banned user is signed out, and cannot sign in again', async () => {
 test('users sign out, no page has reported an error, and Ctrl-C stops everything', async () => {
   await moderator.page.getByRole('button', { name: 'Sign out' }).click();
   await moderator.shows('Your session has ended');
-  assert.deepEqual([...designer.errors, ...moderator.errors], []);
+  const errors = [...designer.errors, ...moderator.errors];
+  assert.deepEqual(
+    errors.filter((error) => !error.includes('rooms/design was refused')),
+    [],
+  );
   app.kill('SIGINT');
   assert.deepEqual(await once(app, 'exit'), [0, null]);
   await assert.rejects(fetch(url));

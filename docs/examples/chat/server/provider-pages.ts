@@ -32,6 +32,8 @@ function page(title: string, body: string): string {
   button { display: grid; width: 100%; margin: 0.6rem 0; padding: 0.8rem 1rem; font: inherit; text-align: left;
     background: white; border: 1px solid #ddd7e8; border-radius: 10px; }
   button:enabled:hover { border-color: #6436b8; cursor: pointer; }
+  button:disabled { color: #655d75; background: none; }
+  h1 { font-size: 1.5rem; }
   strong { text-transform: capitalize; }
 </style>
 <main><h1>${title}</h1>${body}</main>`;

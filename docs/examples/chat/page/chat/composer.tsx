@@ -7,12 +7,11 @@ import { pictureTypes } from './content.tsx';
 const maxPictureBytes = 192 * 1024;
 
 interface Props {
-  room: string;
   send: Messages['send'];
   onTyping: (isTyping: boolean) => void;
 }
 
-export function Composer({ room, send, onTyping }: Props) {
+export function Composer({ send, onTyping }: Props) {
   const { run, error } = useAction();
 
   function sendText(form: FormData) {
@@ -42,7 +41,7 @@ export function Composer({ room, send, onTyping }: Props) {
         <input
           name="text"
           aria-label="Your message"
-          placeholder={`Message #${room}`}
+          placeholder="Message"
           autoComplete="off"
           onChange={({ target }) => onTyping(target.value !== '')}
         />

@@ -29,7 +29,7 @@ export function Room({ room, user }: { room: string; user: User }) {
       <p className="typing" role="status">
         {typists.length > 0 && `${typists.join(' and ')} ${typists.length === 1 ? 'is' : 'are'} typing…`}
       </p>
-      <Composer room={room} send={chat.send} onTyping={announce} />
+      <Composer send={chat.send} onTyping={announce} />
     </>
   );
 }
