@@ -47,6 +47,9 @@ test('statistics include only nodes that responded twice', () => {
     exposed: new Exposition(
       `grapevine_messages ${messages}\ngrapevine_udp_sent_bytes_total ${sent}\ngrapevine_segments_received_total ${messages}
 grapevine_segments_known_total ${messages / 4}\ngrapevine_datagrams_received_total{type="pull-response"} ${sent}
+grapevine_queue_deliveries_total ${messages * 2}
+grapevine_queue_failures_total ${messages}
+grapevine_queue_unsettled_messages 3
 ${histogram('grapevine_arrival_seconds', messages, messages)}`,
     ),
   });
@@ -59,6 +62,9 @@ ${histogram('grapevine_arrival_seconds', messages, messages)}`,
     gossipBytesPerSecond: 250,
     duplicateShare: 0.25,
     pullsPerSecond: 250,
+    deliveredJobsPerSecond: 20,
+    failedJobsPerSecond: 10,
+    unsettledJobs: 6,
   });
   assert.equal(nodeFigures(before, [scrape('node-3', 9, 9)], 4).publishedPerSecond, null);
 });
@@ -68,6 +74,7 @@ test('statistics of the gateway: rates by route and status, latency without stre
 grapevine_gateway_request_seconds_bucket{route="web-events",le="+Inf"} ${all}
 grapevine_gateway_request_seconds_bucket{route="service-lease",le="+Inf"} ${all}
 grapevine_gateway_breaker_open{upstream="web",target="http://127.0.0.1:8081"} 0.5
+grapevine_gateway_upstream_in_flight{upstream="web"} 4
 grapevine_gateway_rate_limited_total{limit="principal"} ${all}
 grapevine_gateway_cache_requests_total{verdict="hit"} ${all}
 grapevine_gateway_cache_requests_total{verdict="miss"} ${all * 3}`;
@@ -78,6 +85,7 @@ grapevine_gateway_cache_requests_total{verdict="miss"} ${all * 3}`;
     p90Ms: 90,
     p99Ms: 99,
     breakers: [{ upstream: 'web', target: 'http://127.0.0.1:8081', state: 'half-open' }],
+    connections: 4,
     limitedPerSecond: 20,
     shedPerSecond: 0,
     cacheHitShare: 0.25,
@@ -85,7 +93,7 @@ grapevine_gateway_cache_requests_total{verdict="miss"} ${all * 3}`;
   assert.deepEqual(gatewayFigures([scrape('a', 0)], [scrape('a', 100), scrape('b', 9)], 5), expected);
   const both = gatewayFigures([scrape('a', 0), scrape('b', 50)], [scrape('a', 100), scrape('b', 150)], 5);
   const requests = [{ route: 'web', status: '2xx', perSecond: 40 }];
-  assert.deepEqual(both, { ...expected, requests, limitedPerSecond: 40 });
+  assert.deepEqual(both, { ...expected, requests, connections: 8, limitedPerSecond: 40 });
   assert.equal(gatewayFigures([scrape('a', 0)], [scrape('b', 9)], 5), null);
 });
 

@@ -16,7 +16,22 @@ export interface Figures {
   readonly duplicateShare: number | null;
   /** Responses to pulls that all nodes received. */
   readonly pullsPerSecond: number | null;
+  readonly deliveredJobsPerSecond: number | null;
+  /** Attempts that failed. */
+  readonly failedJobsPerSecond: number | null;
+  readonly unsettledJobs: number | null;
+  /** The nodes that responded at the end of the interval. */
+  readonly nodes: readonly NodeUsage[];
   readonly gateway: GatewayFigures | null;
+}
+
+/** Memory and disk of a node. Values are `null` if it does not report them. */
+export interface NodeUsage {
+  readonly name: string;
+  readonly memoryBytes: number | null;
+  readonly databaseBytes: number | null;
+  readonly diskFreeBytes: number | null;
+  readonly diskBytes: number | null;
 }
 
 export interface GatewayFigures {
@@ -25,6 +40,8 @@ export interface GatewayFigures {
   readonly p90Ms: number | null;
   readonly p99Ms: number | null;
   readonly breakers: readonly Breaker[];
+  /** Requests, streams and WebSockets that are open at the end of the interval. */
+  readonly connections: number;
   /** Requests rejected by a rate limit. */
   readonly limitedPerSecond: number;
   /** Requests rejected because of overload. */

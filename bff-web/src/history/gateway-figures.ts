@@ -54,6 +54,7 @@ export function gatewayFigures(
     p90Ms: inMs(0.9),
     p99Ms: inMs(0.99),
     breakers: breakersOf(pairs),
+    connections: pairs.reduce((sum, { later }) => sum + later.sum('grapevine_gateway_upstream_in_flight'), 0),
     limitedPerSecond: grown('grapevine_gateway_rate_limited_total') / seconds,
     shedPerSecond: grown('grapevine_gateway_shed_total') / seconds,
     cacheHitShare: looked === 0 ? null : served / looked,

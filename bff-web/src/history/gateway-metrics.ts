@@ -10,11 +10,12 @@ const maxExpositionBytes = 4 * 1024 * 1024;
 /** A list of services is reused for this many milliseconds, so that consoles and commands cause at most one scrape in that time. */
 const reuseMs = 1_000;
 
-/** Reads the metrics of all gateways. */
+/** Reads the metrics of all gateways, and of the BFFs that they know. */
 export class GatewayMetrics {
   readonly #urls: readonly string[];
   readonly #clock: Clock;
   readonly #cell: string | undefined;
+  readonly #subscribers = new WeakMap<ServiceReport, Promise<number | null>>();
   #last: { readonly atMs: number; readonly services: Promise<readonly ServiceReport[]> } | undefined;
 
   /** `urls` are the metrics endpoints. With `cell`, the requests and BFFs of other cells are left out. */
@@ -46,6 +47,22 @@ export class GatewayMetrics {
       this.#last = { atMs: nowMs, services };
     }
     return this.#last.services;
+  }
+
+  /** Returns the number of subscribers at one of `services()`; `null` if it is no BFF or does not respond. */
+  subscribersAt(service: ServiceReport): Promise<number | null> {
+    return this.#subscribers.getOrInsertComputed(service, fetchSubscribers);
+  }
+}
+
+async function fetchSubscribers({ kind, url, version, available }: ServiceReport): Promise<number | null> {
+  // Upstreams that report no version are the operator's own services.
+  if (kind !== 'bff' || version === null || !available) return null;
+  try {
+    const exposed = new Exposition(await fetchText(new URL('/metrics', url).href, AbortSignal.timeout(scrapeMs)));
+    return exposed.sum('grapevine_feed_subscribers');
+  } catch {
+    return null;
   }
 }
 

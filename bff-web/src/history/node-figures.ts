@@ -7,9 +7,9 @@ import {
   pairsOf,
   quantile,
 } from './exposition.ts';
-import type { Figures } from './figures.ts';
+import type { Figures, NodeUsage } from './figures.ts';
 
-type NodeFigures = Omit<Figures, 'atMs' | 'verdict' | 'gateway'>;
+type NodeFigures = Omit<Figures, 'atMs' | 'verdict' | 'nodes' | 'gateway'>;
 
 const silence: NodeFigures = {
   publishedPerSecond: null,
@@ -18,6 +18,9 @@ const silence: NodeFigures = {
   gossipBytesPerSecond: null,
   duplicateShare: null,
   pullsPerSecond: null,
+  deliveredJobsPerSecond: null,
+  failedJobsPerSecond: null,
+  unsettledJobs: null,
 };
 
 /** Returns the nodes' statistics between two scrapes that are `seconds` apart. Ignores nodes that responded to only one of them. */
@@ -50,6 +53,20 @@ export function nodeFigures(
     gossipBytesPerSecond: grown('grapevine_udp_sent_bytes_total') / seconds,
     duplicateShare: received === 0 ? null : Math.min(1, grown('grapevine_segments_known_total') / received),
     pullsPerSecond: grown('grapevine_datagrams_received_total', 'type', 'pull-response') / seconds,
+    deliveredJobsPerSecond: grown('grapevine_queue_deliveries_total') / seconds,
+    failedJobsPerSecond: grown('grapevine_queue_failures_total') / seconds,
+    unsettledJobs: now.reduce((total, { exposed }) => total + exposed.sum('grapevine_queue_unsettled_messages'), 0),
+  };
+}
+
+export function usageOf({ process, exposed }: ProcessScrape): NodeUsage {
+  const gauge = (name: string): number | null => exposed.series(name)[0]?.value ?? null;
+  return {
+    name: process,
+    memoryBytes: gauge('process_resident_memory_bytes'),
+    databaseBytes: gauge('grapevine_database_used_bytes'),
+    diskFreeBytes: gauge('grapevine_disk_free_bytes'),
+    diskBytes: gauge('grapevine_disk_bytes'),
   };
 }
 

@@ -12,7 +12,7 @@ import { Exposition, type ProcessScrape } from './exposition.ts';
 import type { FigureRing } from './figures.ts';
 import { gatewayFigures } from './gateway-figures.ts';
 import type { GatewayMetrics } from './gateway-metrics.ts';
-import { nodeFigures } from './node-figures.ts';
+import { nodeFigures, usageOf } from './node-figures.ts';
 
 export interface SamplerOptions {
   readonly cluster: Pick<ClusterClient, 'metrics' | 'nodeNames'> & ReportSource;
@@ -64,7 +64,8 @@ export class Sampler implements Stoppable {
       const [now, verdict] = await Promise.all([this.#scrape(), this.#verdict()]);
       const seconds = (now.monotonicMs - before.monotonicMs) / 1_000;
       const gateway = gatewayFigures(before.gateways, now.gateways, seconds);
-      this.#options.ring.add({ atMs: now.atMs, verdict, ...nodeFigures(before.nodes, now.nodes, seconds), gateway });
+      const ofNodes = { ...nodeFigures(before.nodes, now.nodes, seconds), nodes: now.nodes.map(usageOf) };
+      this.#options.ring.add({ atMs: now.atMs, verdict, ...ofNodes, gateway });
       before = now;
       await this.#waitForNextSample();
     }

@@ -11,6 +11,7 @@ const scrape = (process: string, available: number, version = '0.2.0') => ({
   exposed: new Exposition(`grapevine_build_info{version="${version}",commit="0123456789ab",instance="edge-1"} 1
 grapevine_certificate_seconds_left{option="gateway.tls"} 60
 grapevine_gateway_upstream_available{upstream="web",target="http://c:8081"} ${available}
+grapevine_gateway_upstream_in_flight{upstream="web",target="http://c:8081"} 7
 grapevine_gateway_upstream_info{upstream="web",target="http://c:8081",version="unknown",commit="unknown"} 1`),
 });
 
@@ -26,12 +27,21 @@ test('lists every gateway, and each BFF once', () => {
   } as const;
   const certificates = [{ option: 'gateway.tls', expiresMs: 61_000 }];
   assert.deepEqual(servicesIn([first, second], [scrape(first, 1)], 1_000), [
-    { ...gateway, name: 'edge-1', url: first, certificates },
-    { ...gateway, name: 'b:9080', url: second, version: null, commit: null, available: false, certificates: [] },
-    { ...bff, available: true },
+    { ...gateway, name: 'edge-1', url: first, connections: 7, certificates },
+    {
+      ...gateway,
+      name: 'b:9080',
+      url: second,
+      version: null,
+      commit: null,
+      available: false,
+      connections: null,
+      certificates: [],
+    },
+    { ...bff, available: true, connections: 7 },
   ]);
   const both = servicesIn([first, second], [scrape(first, 1), scrape(second, 0)], 0);
-  assert.deepEqual(both.slice(2), [{ ...bff, available: false }]);
+  assert.deepEqual(both.slice(2), [{ ...bff, available: false, connections: 14 }]);
   assert.deepEqual(servicesIn([], [], 0), []);
 });
 

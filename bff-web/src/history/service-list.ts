@@ -12,6 +12,8 @@ export interface ServiceReport {
   readonly commit: string | null;
   /** Whether a gateway responds, or a BFF passes the health checks of all gateways. */
   readonly available: boolean;
+  /** Requests, streams and WebSockets that are open at a BFF, or through a gateway; `null` if that does not respond. */
+  readonly connections: number | null;
   /** Certificates that a gateway shows. */
   readonly certificates: readonly ServiceCertificate[];
 }
@@ -22,6 +24,7 @@ export interface ServiceCertificate {
   readonly expiresMs: number;
 }
 
+const inFlight = 'grapevine_gateway_upstream_in_flight';
 /** Limit for the instances of all upstreams together. */
 const maxInstances = 64;
 
@@ -44,6 +47,7 @@ function gatewayReport(url: string, exposed: Exposition | undefined, atMs: numbe
     version: labels?.['version'] ?? null,
     commit: labels?.['commit'] ?? null,
     available: exposed !== undefined,
+    connections: exposed?.sum(inFlight) ?? null,
     certificates: certificates.map((one) => {
       return { option: one.labels['option'] ?? '', expiresMs: Math.round(atMs + one.value * 1_000) };
     }),
@@ -68,6 +72,7 @@ function bffReports(scrapes: readonly ProcessScrape[]): ServiceReport[] {
         version: knownOrNull(info?.['version']) ?? known?.version ?? null,
         commit: knownOrNull(info?.['commit']) ?? known?.commit ?? null,
         available: value === 1 && known?.available !== false,
+        connections: (known?.connections ?? 0) + exposed.sum(inFlight, 'target', target),
         certificates: [],
       });
     }

@@ -52,6 +52,10 @@ const ClusterType = builder.objectRef<ClusterSnapshot>('Cluster').implement({
       description: 'All gateways and BFFs. Empty if `bffWeb.gatewayMetrics` is not set.',
       resolve: async (_look, _args, { gateways }) => [...(await gateways.services())],
     }),
+    callerScopes: t.stringList({
+      description: 'The scopes of the caller, so that a console can offer only the actions that they allow.',
+      resolve: (_look, _args, { caller }) => [...caller.identity.scopes],
+    }),
     consistency: t.field({ type: ConsistencyReportType, resolve: (snapshot) => snapshot.report() }),
     compare: t.field({
       type: ComparisonType,

@@ -11,7 +11,7 @@ import { hashSchema } from '@grapevine/shared/contracts/identifiers.ts';
 import { parseInput } from '@grapevine/shared/http/parse.ts';
 import { builder } from './builder.ts';
 import { readSize } from './page-arguments.ts';
-import { groupOf, pageInfoOf, queueRules } from './queue-group.ts';
+import { groupOf, inspectionRules, pageInfoOf, queueRules } from './queue-group.ts';
 
 const DeadLetterType = builder.objectRef<DeadLetter>('DeadLetter').implement({
   description: 'A copy of a message that failed for good. Its topic is that of the group, followed by `.dead`.',
@@ -60,7 +60,7 @@ builder.queryField('deadLetters', (t) =>
   t.field({
     type: DeadLetterPageType,
     args: { group: t.arg.string({ required: true }), first: t.arg.int(), after: t.arg.string() },
-    extensions: { ...queueRules, cost: 10 },
+    extensions: { ...inspectionRules, cost: 10 },
     resolve: async (_root, { group, first, after }, { cluster, caller }) => {
       const part = { limit: readSize('first', first), after: after ?? undefined };
       return listDeadLetters(cluster, caller, groupOf(group), part);

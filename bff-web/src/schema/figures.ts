@@ -1,4 +1,4 @@
-import type { Breaker, Figures, GatewayFigures, RequestRate } from '../history/figures.ts';
+import type { Breaker, Figures, GatewayFigures, NodeUsage, RequestRate } from '../history/figures.ts';
 import { builder } from './builder.ts';
 import { VerdictType } from './consistency.ts';
 
@@ -30,12 +30,27 @@ const GatewayFiguresType = builder.objectRef<GatewayFigures>('GatewayFigures').i
     p90Ms: t.exposeFloat('p90Ms', { nullable: true }),
     p99Ms: t.exposeFloat('p99Ms', { nullable: true }),
     breakers: t.field({ type: [BreakerType], resolve: ({ breakers }) => [...breakers] }),
+    connections: t.exposeInt('connections', { description: 'Requests, streams and WebSockets that are open.' }),
     limitedPerSecond: t.exposeFloat('limitedPerSecond', { description: 'Requests rejected by a rate limit.' }),
     shedPerSecond: t.exposeFloat('shedPerSecond', { description: 'Requests rejected because of overload.' }),
     cacheHitShare: t.exposeFloat('cacheHitShare', {
       nullable: true,
       description: 'Share of cache hits on routes with a cache, from 0 to 1.',
     }),
+  }),
+});
+
+const NodeUsageType = builder.objectRef<NodeUsage>('NodeUsage').implement({
+  description: 'Memory and disk of a node. Values are null if it does not report them.',
+  fields: (t) => ({
+    name: t.exposeID('name'),
+    memoryBytes: t.exposeFloat('memoryBytes', {
+      nullable: true,
+      description: 'Resident memory of its process, including the pages of the database that it has read.',
+    }),
+    databaseBytes: t.exposeFloat('databaseBytes', { nullable: true }),
+    diskFreeBytes: t.exposeFloat('diskFreeBytes', { nullable: true }),
+    diskBytes: t.exposeFloat('diskBytes', { nullable: true, description: 'Size of the file system with its data.' }),
   }),
 });
 
@@ -62,6 +77,13 @@ export const FiguresType = builder.objectRef<Figures>('Figures').implement({
       nullable: true,
       description: 'Responses to pulls that all nodes received.',
     }),
+    deliveredJobsPerSecond: t.exposeFloat('deliveredJobsPerSecond', { nullable: true }),
+    failedJobsPerSecond: t.exposeFloat('failedJobsPerSecond', { nullable: true, description: 'Attempts that failed.' }),
+    unsettledJobs: t.exposeInt('unsettledJobs', {
+      nullable: true,
+      description: 'Counting ends at 200,000 on each node.',
+    }),
+    nodes: t.field({ type: [NodeUsageType], resolve: ({ nodes }) => [...nodes] }),
     gateway: t.field({
       type: GatewayFiguresType,
       nullable: true,

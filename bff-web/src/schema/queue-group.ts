@@ -1,7 +1,10 @@
+import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
+import type { ClusterClient } from '@grapevine/shared/cluster-client/cluster-client.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
-import type { Group, RateLimit } from '@grapevine/shared/contracts/queue-api.ts';
+import type { Group, GroupActivity, ListPart, RateLimit } from '@grapevine/shared/contracts/queue-api.ts';
 import { groupNameSchema } from '@grapevine/shared/contracts/queue-api.ts';
 import { parseInput } from '@grapevine/shared/http/parse.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { builder, type FieldRules } from './builder.ts';
 import { readSize, readTopicCursor, topicCursor } from './page-arguments.ts';
 import { SelectionFilterType } from './selection.ts';
@@ -9,6 +12,20 @@ import { SelectionFilterType } from './selection.ts';
 const RateLimitType = builder.objectRef<RateLimit>('RateLimit').implement({
   description: 'All workers of a group together get at most `jobs` in any `perMs` milliseconds.',
   fields: (t) => ({ jobs: t.exposeInt('jobs'), perMs: t.exposeInt('perMs') }),
+});
+
+const GroupActivityType = builder.objectRef<GroupActivity>('GroupActivity').implement({
+  description: 'What the workers of a group have done at its present owner.',
+  fields: (t) => ({
+    waitingWorkers: t.exposeInt('waitingWorkers', {
+      description: 'Requests that wait for jobs. An idle worker has one.',
+    }),
+    idleMs: t.exposeFloat('idleMs', {
+      nullable: true,
+      description: 'Time since the last request for jobs or settlement; null if the owner has seen none.',
+    }),
+    doneLastMinute: t.exposeInt('doneLastMinute', { description: 'Jobs that workers have completed.' }),
+  }),
 });
 
 export const QueueGroupType = builder.objectRef<Group>('QueueGroup').implement({
@@ -54,6 +71,11 @@ export const QueueGroupType = builder.objectRef<Group>('QueueGroup').implement({
       nullable: true,
       description: 'Messages that workers have. Null in lists if another node than the one that responded knows it.',
     }),
+    activity: t.expose('activity', {
+      type: GroupActivityType,
+      nullable: true,
+      description: 'Null if `inFlight` is null, or the owner runs release 0.2.0.',
+    }),
     retrying: t.exposeInt('retrying', { description: 'Messages that failed and will be tried again.' }),
     deadLetters: t.expose('deadLetters', {
       type: 'BigInt',
@@ -78,8 +100,12 @@ const QueueGroupPageType = builder.objectRef<GroupPage>('QueueGroupPage').implem
   }),
 });
 
-/** Every method of work queues requires it for the group, together with `messages:read` for its topics. Nodes check both. */
-export const queueRules: FieldRules = { scope: operations.inspectGroup.scope };
+/** Changes of work queues require this scope for the group, together with `messages:read` for its topics. Nodes check both. */
+export const queueRules: FieldRules = { scope: operations.defineGroup.scope };
+/** The same for reads. */
+export const inspectionRules: FieldRules = { scope: operations.inspectGroup.scope };
+/** Milliseconds for which a list waits for the owners of its groups. One that hangs must not hide the groups of the others. */
+const ownersMs = 2_000;
 /** A node counts what each group has not settled. */
 const countingCost = 10;
 
@@ -87,20 +113,47 @@ builder.queryFields((t) => ({
   queueGroups: t.field({
     type: QueueGroupPageType,
     description: 'The groups that the caller may use. A group exists as soon as it is defined or has processed a job.',
-    args: { first: t.arg.int(), after: t.arg.string() },
-    extensions: { ...queueRules, cost: countingCost },
-    resolve: async (_root, args, { cluster, caller }) =>
-      cluster.call(caller, 'listGroups', { limit: readSize('first', args.first), after: readTopicCursor(args.after) }),
+    args: {
+      first: t.arg.int(),
+      after: t.arg.string(),
+      askOwners: t.arg.boolean({
+        description: 'Also asks the owners of the groups, which know `inFlight` and `activity`.',
+      }),
+    },
+    extensions: { ...inspectionRules, cost: countingCost, argumentCosts: { askOwners: 2 * countingCost } },
+    resolve: async (_root, args, { cluster, caller }) => {
+      const part = { limit: readSize('first', args.first), after: readTopicCursor(args.after) };
+      const page = await cluster.call(caller, 'listGroups', part);
+      return args.askOwners === true ? { ...page, groups: await fromOwners(cluster, caller, part, page.groups) } : page;
+    },
   }),
   queueGroup: t.field({
     type: QueueGroupType,
     description: 'The state of a group. One that is not defined reads the topic with its own name.',
     args: { name: t.arg.string({ required: true }) },
-    extensions: { ...queueRules, cost: countingCost },
+    extensions: { ...inspectionRules, cost: countingCost },
     resolve: async (_root, { name }, { cluster, caller }) =>
       cluster.call(caller, 'inspectGroup', { group: groupOf(name), limit: 1 }),
   }),
 }));
+
+/** Replaces the groups of a page by those in the same page of their owners, as far as these respond. */
+async function fromOwners(
+  cluster: ClusterClient,
+  caller: Caller,
+  part: ListPart,
+  groups: readonly Group[],
+): Promise<Group[]> {
+  const owners = new Set(groups.flatMap(({ owner, inFlight }) => (owner !== null && inFlight === null ? [owner] : [])));
+  const hurried = { ...caller, deadlineMs: systemClock.monotonicMs() + ownersMs };
+  const pages = await Promise.allSettled(
+    [...owners].map((owner) => cluster.callAt(hurried, owner, 'listGroups', part)),
+  );
+  const owned = pages
+    .flatMap((page) => (page.status === 'fulfilled' ? page.value.groups : []))
+    .filter(({ inFlight }) => inFlight !== null);
+  return groups.map((listed) => owned.find(({ group }) => group === listed.group) ?? listed);
+}
 
 export function groupOf(name: string): string {
   return parseInput(groupNameSchema, name, 'group');

@@ -25,6 +25,16 @@ export const ServiceType = builder.objectRef<ServiceReport>('Service').implement
     available: t.exposeBoolean('available', {
       description: 'Whether a gateway responds, or a BFF passes the health checks of all gateways.',
     }),
+    connections: t.int({
+      nullable: true,
+      description: 'Requests, streams and WebSockets that are open at a BFF, or through a gateway.',
+      resolve: ({ connections }) => connections,
+    }),
+    subscribers: t.int({
+      nullable: true,
+      description: 'Subscriptions and long polls for messages at a BFF. Null if its metrics cannot be read.',
+      resolve: (service, _args, { gateways }) => gateways.subscribersAt(service),
+    }),
     certificates: t.field({
       type: [ServiceCertificateType],
       description: 'Certificates of a gateway.',

@@ -1,6 +1,9 @@
+import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
 import type { Topic, TopicsResponse } from '@grapevine/shared/contracts/node-api.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { requireTopicName } from '@grapevine/shared/contracts/topic-name.ts';
+import { requireTopicPattern } from '@grapevine/shared/contracts/topic-pattern.ts';
+import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import { hlcHexMs } from '@grapevine/shared/log/hlc.ts';
 import { builder, type FieldRules } from './builder.ts';
 import { MessageConnectionType, readMessages } from './message-connection.ts';
@@ -39,7 +42,7 @@ const TopicEdgeType = builder.objectRef<Topic>('TopicEdge').implement({
 
 /** `after` is the cursor in the request. */
 const TopicConnectionType = builder
-  .objectRef<TopicsResponse & { readonly after: string | undefined }>('TopicConnection')
+  .objectRef<Omit<TopicsResponse, 'token'> & { readonly after: string | undefined }>('TopicConnection')
   .implement({
     description: 'Topics in byte order of their names.',
     fields: (t) => ({
@@ -62,12 +65,18 @@ const rules: FieldRules = { scope: operations.readTopic.scope };
 builder.queryFields((t) => ({
   topics: t.field({
     type: TopicConnectionType,
-    args: { first: t.arg.int(), after: t.arg.string() },
+    args: {
+      first: t.arg.int(),
+      after: t.arg.string(),
+      pattern: t.arg.string({ description: 'Only the topics that it selects: a name, or a prefix followed by `*`.' }),
+    },
     extensions: { ...rules },
     resolve: async (_root, args, { cluster, caller, consistency, reportToken }) => {
       const after = readTopicCursor(args.after);
       const limit = readSize('first', args.first);
-      const page = await cluster.call(caller, 'listTopics', { limit, after, consistency });
+      const reader = args.pattern == null ? caller : limitedTo(caller, requireTopicPattern(args.pattern));
+      if (reader.identity.scopes.length === 0) return { items: [], next: null, after };
+      const page = await cluster.call(reader, 'listTopics', { limit, after, consistency });
       reportToken(page.token);
       return { ...page, after };
     },
@@ -82,6 +91,13 @@ builder.queryFields((t) => ({
       cluster.find(caller, 'readTopic', { topic: requireTopicName(name), consistency }),
   }),
 }));
+
+/** Nodes list the topics that a caller may read, so a caller with fewer permissions gets a filtered list. */
+function limitedTo(caller: Caller, pattern: string): Caller {
+  const { patterns } = topicAccess(caller.identity, 'messages:read').within([pattern]);
+  const scopes = patterns.map((one) => `messages:read:${one}` as const);
+  return { ...caller, identity: { subject: caller.identity.subject, scopes } };
+}
 
 function cursorOf(topic: Topic | undefined): string | null {
   return topic === undefined ? null : topicCursor(topic.name);

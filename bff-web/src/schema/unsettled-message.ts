@@ -2,7 +2,7 @@ import type { ResponseOf } from '@grapevine/shared/contracts/operations.ts';
 import type { WaitingMessage } from '@grapevine/shared/contracts/queue-api.ts';
 import { builder } from './builder.ts';
 import { readSize } from './page-arguments.ts';
-import { groupOf, pageInfoOf, QueueGroupType, queueRules } from './queue-group.ts';
+import { groupOf, inspectionRules, pageInfoOf, QueueGroupType } from './queue-group.ts';
 
 const UnsettledMessageType = builder.objectRef<WaitingMessage>('UnsettledMessage').implement({
   description: 'A message that a group has not settled, and what it waits for.',
@@ -10,6 +10,11 @@ const UnsettledMessageType = builder.objectRef<WaitingMessage>('UnsettledMessage
     id: t.exposeID('id'),
     topic: t.exposeString('topic'),
     key: t.exposeString('key', { nullable: true }),
+    body: t.string({
+      nullable: true,
+      description: 'Null if it cannot be read at present, for example because it is damaged.',
+      resolve: async ({ id }, _args, { loaders }) => (await loaders.messages.load(id).catch(() => undefined))?.body,
+    }),
     publishedAt: t.field({ type: 'DateTime', resolve: ({ publishedMs }) => publishedMs }),
     attempts: t.exposeInt('attempts', { description: 'Failed attempts so far.' }),
     why: t.exposeString('why', {
@@ -49,7 +54,7 @@ builder.queryField('unsettledMessages', (t) =>
     type: UnsettledMessagePageType,
     description: 'The messages that a group has not settled, and why each one waits.',
     args: { group: t.arg.string({ required: true }), first: t.arg.int(), after: t.arg.string() },
-    extensions: { ...queueRules, cost: 10 },
+    extensions: { ...inspectionRules, cost: 10 },
     resolve: async (_root, { group, first, after }, { cluster, caller }) =>
       cluster.call(caller, 'inspectGroup', {
         group: groupOf(group),

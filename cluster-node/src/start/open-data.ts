@@ -9,6 +9,7 @@ import { openArchive } from '../storage/archive/open-archive.ts';
 import { claimBootEpoch } from '../storage/data-folder/boot-epoch.ts';
 import { claimFolder } from '../storage/data-folder/folder-owner.ts';
 import { type NodeStore, openNodeStore } from '../storage/open-node-store.ts';
+import { observeDiskSpace } from '../storage/store/disk-metrics.ts';
 import { StoreHealth } from '../storage/store-health.ts';
 import { signLastCommit } from '../storage/unsigned-commit.ts';
 import { waitForRoom } from '../storage/wait-for-room.ts';
@@ -32,6 +33,7 @@ export async function openData({ config, logger, metrics, opened }: Startup): Pr
   opened.defer(() => store.close());
   claimFolder(dataDir, name);
   observeUsedBytes(metrics, store.usedBytes);
+  await observeDiskSpace(metrics, dataDir);
   if (store.recovered.length > 0) logger.error({ origins: store.recovered }, 'rebuilt damaged trees or heads');
 
   const identity = await waitForRoom(async () => {

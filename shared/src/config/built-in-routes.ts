@@ -11,10 +11,16 @@ const startPage: Pick<RouteInput, 'redirect' | 'scopes' | 'methods'> = {
   methods: [...pages],
 };
 const publishers = [...operations.publish.scope];
+const groupReaders = [...operations.inspectGroup.scope];
 const jobReaders = [...operations.readJobs.scope];
 const jobCancellers = [...operations.cancelJob.scope];
-const revokers = { read: [...operations.listRevocations.scope], write: [...operations.revoke.scope] };
-const webUsers = [operations.readPage.scope, ...publishers, 'cluster:revoke' as const, 'cluster:audit' as const];
+const revokers = [...operations.revoke.scope];
+const revocationReaders = [...operations.listRevocations.scope];
+const webUsers = [
+  operations.readPage.scope,
+  ...publishers,
+  ...(['cluster:inspect', 'cluster:revoke', 'cluster:audit'] as const),
+];
 const schemaUsers = [...operations.readSchema.scope];
 /** Each field of the GraphQL schema also requires its own scope. */
 const webApi: RouteInput = {
@@ -57,7 +63,7 @@ const queuesApi: RouteInput = {
   ...mobileCalls,
   name: 'mobile-queues',
   path: '/mobile/v1/queues',
-  scopes: operations.lease.scope,
+  scopes: { read: groupReaders, write: operations.lease.scope },
 };
 
 /**
@@ -129,7 +135,12 @@ export const builtInRoutes: RouteInput[] = [
   { ...mobileApi, name: 'mobile-topic', path: '/mobile/v1/topics/{topic}/**' },
   schemasApi,
   { ...schemasApi, name: 'mobile-schema', path: '/mobile/v1/schemas/{pattern}/**' },
-  { ...mobileCalls, name: 'mobile-revocations', path: '/mobile/v1/revocations', scopes: revokers },
+  {
+    ...mobileCalls,
+    name: 'mobile-revocations',
+    path: '/mobile/v1/revocations',
+    scopes: { read: revocationReaders, write: revokers },
+  },
   { ...mobileCalls, name: 'mobile-audit', path: '/mobile/v1/audit/**', scopes: [...auditScopes] },
   queuesApi,
   {
@@ -164,10 +175,14 @@ export const builtInRoutes: RouteInput[] = [
     ),
     longPoll: true,
   },
+  calls('service-groups', '/grapevine.v1.Queues/ListGroups', groupReaders),
+  calls('service-inspect', '/grapevine.v1.Queues/Inspect', groupReaders),
+  calls('service-dead-letters', '/grapevine.v1.Queues/ListDeadLetters', groupReaders),
   calls('service-queues', '/grapevine.v1.Queues/**', operations.lease.scope),
   calls('service-signal', '/grapevine.v1.Presence/SendSignal', publishers),
   calls('service-join', '/grapevine.v1.Presence/Join', publishers),
   calls('service-presence', '/grapevine.v1.Presence/**', operations.readPage.scope),
+  calls('service-list-revocations', '/grapevine.v1.Revocations/ListRevocations', revocationReaders),
   calls('service-revocations', '/grapevine.v1.Revocations/**', revokers),
   calls('service-audit', '/grapevine.v1.Audit/**', [...auditScopes]),
   calls('service-cluster', '/grapevine.v1.Cluster/**', operations.heads.scope),

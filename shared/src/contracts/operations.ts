@@ -251,6 +251,7 @@ const groupCommand = {
 } as const;
 /** JSON in a string takes up to twice its size. */
 const settlementBytes = groupCommand.maxBytes + 2 * limits.leasedJobs * limits.resultBytes;
+const groupReaders = ['queues:work', 'cluster:inspect'] as const;
 const partQuery = z.strictObject({ limit: limitParameter, after: textParameter.optional() });
 
 /** A node whose work queues are off responds to these with `NOT_FOUND`. */
@@ -305,11 +306,11 @@ export const queueOperations = {
     body: jobs.progressRequestSchema,
     maxBytes: groupCommand.maxBytes + 2 * limits.leasedJobs * limits.progressBytes,
   },
-  /** The states of jobs, for their authors and for callers that may work on the group. */
+  /** The states of jobs, for their authors and for callers that may inspect the group. */
   readJobs: {
     ...groupCommand,
     path: '/v1/queues/:group/jobs',
-    scope: ['queues:work', 'messages:write', 'messages:post'],
+    scope: [...groupReaders, 'messages:write', 'messages:post'],
     body: jobs.readJobsRequestSchema,
     response: jobs.readJobsResponseSchema,
   },
@@ -362,14 +363,15 @@ export const queueOperations = {
     ...ofGroup,
     method: 'GET',
     path: '/v1/queues/:group',
+    scope: groupReaders,
     query: partQuery,
     response: queues.groupReportSchema,
   },
-  /** The groups that the caller may use, by name. */
+  /** The groups that the caller may inspect, by name. */
   listGroups: {
     method: 'GET',
     path: '/v1/queues',
-    scope: 'queues:work',
+    scope: groupReaders,
     query: partQuery,
     response: queues.groupListSchema,
     node: 'withQueues',
@@ -497,6 +499,7 @@ const revocationOperations = {
     ...ofRevocations,
     method: 'GET',
     path: '/v1/revocations',
+    scope: [...ofRevocations.scope, 'cluster:inspect'],
     query: revocation.revocationsQuerySchema,
     response: revocation.revocationsResponseSchema,
   },

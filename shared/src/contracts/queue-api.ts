@@ -159,6 +159,16 @@ export const waitingMessageSchema = z.object({
 });
 export type WaitingMessage = z.infer<typeof waitingMessageSchema>;
 
+/** What the workers of a group have done at its present owner. */
+const groupActivitySchema = z.object({
+  /** Requests that wait for jobs. An idle worker has one. */
+  waitingWorkers: count,
+  /** Time since the last request for jobs or settlement; null if the owner has seen none. */
+  idleMs: z.number().nullable(),
+  doneLastMinute: count,
+});
+export type GroupActivity = z.infer<typeof groupActivitySchema>;
+
 /** The state of a group. */
 export const groupSummarySchema = z.object({
   group: z.string(),
@@ -183,6 +193,8 @@ export const groupSummarySchema = z.object({
   deadLetters: count,
   /** Messages that workers have. Only the owner knows; null if this is another node. */
   inFlight: count.nullable(),
+  /** Only from the owner, unless it runs release 0.2.0. */
+  activity: groupActivitySchema.optional(),
 });
 export type GroupSummary = z.infer<typeof groupSummarySchema>;
 

@@ -10,6 +10,7 @@ export const scopes = [
   'messages:erase',
   'queues:work',
   'cluster:read',
+  'cluster:inspect',
   'cluster:audit',
   'cluster:revoke',
   'cluster:admin',

@@ -17,30 +17,39 @@ export function requireGroupAccess(identity: Identity, group: string, topics: re
   throw new GrapevineError('FORBIDDEN', `This caller may not read all topics of the group ${group}.`);
 }
 
-export function hasGroupAccess(identity: Identity, group: string, topics: readonly string[]): boolean {
-  return mayWorkOn(identity, group) && mayReadAll(identity, topics);
+/** Like `requireGroupAccess`, for requests that change nothing. */
+export function requireInspection(identity: Identity, group: string, topics: readonly string[]): void {
+  if (!mayInspect(identity, group, topics)) requireGroupAccess(identity, group, topics);
 }
 
-/** A job is visible to those who may work on its group, and to its author while that may publish to its topic. An erased job has no author any more. */
+export function mayInspect(identity: Identity, group: string, topics: readonly string[]): boolean {
+  return (mayWorkOn(identity, group) || identity.scopes.includes('cluster:inspect')) && mayReadAll(identity, topics);
+}
+
+/** A job is visible to those who may inspect its group, and to its author. */
 export function jobAccess(identity: Identity, group: string): JobFilter {
-  const mayAdd = (topic: string): boolean =>
-    mayPost(identity, topic) || topicAccess(identity, 'messages:write').allows(topic);
-  return (topics, job) =>
-    hasGroupAccess(identity, group, topics) ||
-    (job === undefined ? topics.some(mayAdd) : job.author === identity.subject && mayAdd(job.topic));
+  return (topics, job) => mayInspect(identity, group, topics) || isOwnJob(identity, topics, job);
 }
 
 /**
- * Like `jobAccess`, but throws `FORBIDDEN` for an author unless the group has the name of the job's topic. Other groups, such as those of webhooks
- * or of a moderation, must get a message whether its author likes it or not.
+ * Those who may work on a group can cancel its jobs. Throws `FORBIDDEN` for the author of a job unless the group has the name of its topic. Other
+ * groups, such as those of webhooks or of a moderation, must get a message whether its author likes it or not.
  */
 export function cancelAccess(identity: Identity, group: string): JobFilter {
   const isVisible = jobAccess(identity, group);
   return (topics, job) => {
     if (job === undefined || !isVisible(topics, job)) return false;
-    if (job.topic !== group || isDeadLetterTopic(group)) requireGroupAccess(identity, group, topics);
+    const isAuthorsChoice = isOwnJob(identity, topics, job) && job.topic === group && !isDeadLetterTopic(group);
+    if (!isAuthorsChoice) requireGroupAccess(identity, group, topics);
     return true;
   };
+}
+
+/** A job belongs to its author while that may publish to its topic. An erased job has no author any more. */
+function isOwnJob(identity: Identity, ...[topics, job]: Parameters<JobFilter>): boolean {
+  const mayAdd = (topic: string): boolean =>
+    mayPost(identity, topic) || topicAccess(identity, 'messages:write').allows(topic);
+  return job === undefined ? topics.some(mayAdd) : job.author === identity.subject && mayAdd(job.topic);
 }
 
 function mayWorkOn(identity: Identity, group: string): boolean {

@@ -7,7 +7,7 @@ import type { QueueService } from '../../queues/driver/queue-service.ts';
 import type { Exchange, Handlers } from '../dispatcher.ts';
 import type { RequestBatchOptions } from '../request-batch.ts';
 import { leaseFor, type Sender, workFor } from './leasing.ts';
-import { cancelAccess, hasGroupAccess, jobAccess, requireGroupAccess } from './queue-access.ts';
+import { cancelAccess, jobAccess, mayInspect, requireGroupAccess, requireInspection } from './queue-access.ts';
 import { workForEach } from './work-batch.ts';
 
 export function queueHandlers(
@@ -51,18 +51,19 @@ export function queueHandlers(
     abandon: inGroup(({ group, calls }) => queues.abandon(group, calls)),
     removeGroup: inGroup(({ group }) => queues.remove(group)),
     replayGroup: inGroup(({ group, fromMs }) => queues.replay(group, { fromMs })),
-    inspectGroup: inGroup(async ({ group, ...part }, { identity }) => {
+    async inspectGroup({ group, ...part }, { identity }) {
+      requireInspection(identity, group, await queues.topicsOf(group));
       const report = await queues.inspect(group, part);
       // The group may have got other topics meanwhile.
-      requireGroupAccess(identity, group, [...report.topics, ...report.unsettled.map(({ topic }) => topic)]);
+      requireInspection(identity, group, [...report.topics, ...report.unsettled.map(({ topic }) => topic)]);
       return report;
-    }),
+    },
     async defineGroup({ group, ...settings }, { identity }) {
       const current = await queues.topicsOf(group, settings.topics ?? [group]);
       requireGroupAccess(identity, group, [...(settings.topics ?? []), ...current]);
       await queues.define(group, settings);
     },
-    listGroups: (part, { identity }) => queues.list(part, (group, topics) => hasGroupAccess(identity, group, topics)),
+    listGroups: (part, { identity }) => queues.list(part, (group, topics) => mayInspect(identity, group, topics)),
     vote(question) {
       const { requestId, agreed, vector, isRecovering, doubts } = queues.vote(question);
       return {

@@ -25,6 +25,7 @@ import type { QueueDriver, QueueNode } from './queue-driver.ts';
 import type { GroupFilter } from './queue-service.ts';
 import { topicAmong } from './topic-walk.ts';
 import { unsettledMessages } from './unsettled-messages.ts';
+import type { WorkerActivity } from './worker-activity.ts';
 
 export interface GroupReportsParts {
   readonly driver: QueueDriver;
@@ -40,10 +41,12 @@ const maxSkipped = 10_000;
 /** Describes groups: how much they have to do, and what each message waits for. */
 export class GroupReports {
   readonly #parts: GroupReportsParts;
+  readonly #activity: WorkerActivity;
   readonly #depths: BacklogDepths;
 
-  constructor(parts: GroupReportsParts) {
+  constructor(parts: GroupReportsParts, activity: WorkerActivity) {
     this.#parts = parts;
+    this.#activity = activity;
     this.#depths = new BacklogDepths(parts.store, systemClock);
   }
 
@@ -105,7 +108,8 @@ export class GroupReports {
     const { depth: deadLetters } = await this.#depths.of(this.#stateOf(deadLetterTopic(group)));
     const inFlight = driver.queues.inFlight(group) ?? null;
     const rules = { ...limits, topics: [...topics], keepResults: keepsResults };
-    return { group, owner, ...rules, depth, oldestMs, retrying: state.retrying, deadLetters, inFlight };
+    const summary = { group, owner, ...rules, depth, oldestMs, retrying: state.retrying, deadLetters, inFlight };
+    return inFlight === null ? summary : { ...summary, activity: this.#activity.of(group) };
   }
 
   #stateOf(group: string): GroupState {

@@ -15,6 +15,7 @@ import type {
 } from '@grapevine/shared/contracts/queue-api.ts';
 import { asksForResult, deadLetterTopic, jobKeyOf, runHeader } from '@grapevine/shared/contracts/queue-headers.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { backoffMs } from '@grapevine/shared/resilience/backoff.ts';
 import type { ClosedLogs } from '../../replication/closed-logs/closed-logs.ts';
 import type { KeyValueReader } from '../../storage/store/key-value.ts';
@@ -34,6 +35,7 @@ import type { GroupFilter, JobControl, JobFilter, LeaseWait, QueueService } from
 import { fencingToken, parseReceipt, receiptText } from './receipts.ts';
 import { SettlementBatches } from './settlement-batches.ts';
 import type { Vote, VoteQuestion } from './voters.ts';
+import { WorkerActivity } from './worker-activity.ts';
 
 export interface WorkerRequestsParts extends JobMessagesParts {
   readonly driver: QueueDriver;
@@ -63,6 +65,7 @@ export class WorkerRequests implements QueueService {
   readonly #parts: WorkerRequestsParts;
   readonly #reports: GroupReports;
   readonly #messages: JobMessages;
+  readonly #activity = new WorkerActivity(systemClock);
   readonly #stop = new AbortController();
   readonly #settlements = new SettlementBatches(async (group, settlements) => {
     const response = await this.#confirmed({ type: 'settle', group, settlements });
@@ -71,7 +74,7 @@ export class WorkerRequests implements QueueService {
 
   constructor(parts: WorkerRequestsParts) {
     this.#parts = parts;
-    this.#reports = new GroupReports(parts);
+    this.#reports = new GroupReports(parts, this.#activity);
     this.#messages = new JobMessages(parts);
     this.control = new JobControlRequests({
       ...parts,
@@ -106,7 +109,7 @@ export class WorkerRequests implements QueueService {
     for (;;) {
       const timeoutMs = (): number => (this.#parts.driver.isWorthWaiting(group) ? leftMs() : 0);
       const request = (): QueueRequest => ({ type: 'lease', group, count, timeoutMs: timeoutMs(), call });
-      const response = await this.#request(request, waitMs, signals);
+      const response = await this.#activity.waitFor(group, this.#request(request, waitMs, signals));
       const deliveries = response.type === 'leased' ? response.deliveries : [];
       this.#parts.driver.jobChanges.noteJobs(group, deliveries);
       const topics = this.#parts.driver.queues.state(group)?.rules.topics ?? [];
@@ -125,7 +128,10 @@ export class WorkerRequests implements QueueService {
 
   async settle(group: string, { settlements }: SettleRequest): Promise<SettleResponse> {
     const parsed = settlements.map((one) => ({ receipt: parseReceipt(one.receipt), outcome: outcomeOf(one) }));
-    return { results: await this.#settlements.settle(group, parsed) };
+    const results = await this.#settlements.settle(group, parsed);
+    const done = settlements.filter(({ outcome }, i) => outcome === 'done' && results[i] === 'settled');
+    this.#activity.noteSettlement(group, done.length);
+    return { results };
   }
 
   async extend(group: string, receipts: readonly string[]): Promise<ExtendResponse> {

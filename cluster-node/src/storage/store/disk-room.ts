@@ -10,16 +10,23 @@ const growth = 2;
 /** Determined once, because it reads the system's list of users. */
 const isRoot = userInfo().uid === 0;
 
-/**
- * Throws `DISK_FULL` unless the file system of `folder` has space for a transaction with `bytes` of changes. Assumes enough
- * space if the file system does not report it, like some network file systems.
- */
-export async function requireRoom(folder: string, bytes: number): Promise<void> {
+export interface DiskSpace {
+  readonly freeBytes: number;
+  readonly totalBytes: number;
+}
+
+/** Returns the space in the file system of `folder`; undefined if it does not report it, like some network file systems. */
+export async function diskSpace(folder: string): Promise<DiskSpace | undefined> {
   const found = await statfs(folder).catch(() => undefined);
-  if (found === undefined || found.blocks === 0) return;
+  if (found === undefined || found.blocks === 0) return undefined;
   // Some file systems reserve a part for root.
-  const blocks = isRoot ? found.bfree : found.bavail;
-  const free = blocks * found.bsize;
+  const freeBlocks = isRoot ? found.bfree : found.bavail;
+  return { freeBytes: freeBlocks * found.bsize, totalBytes: found.blocks * found.bsize };
+}
+
+/** Throws `DISK_FULL` unless the file system of `folder` has space for a transaction with `bytes` of changes, or its space is unknown. */
+export async function requireRoom(folder: string, bytes: number): Promise<void> {
+  const free = (await diskSpace(folder))?.freeBytes ?? Number.POSITIVE_INFINITY;
   const needed = overheadBytes + growth * bytes;
   if (free >= needed) return;
   const [has, needs] = [free, needed].map((size) => `${(size / 1024 ** 2).toFixed(1)} MiB`);

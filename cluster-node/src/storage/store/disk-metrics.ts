@@ -1,0 +1,28 @@
+import { exposeGauge, type Sample } from '@grapevine/shared/telemetry/scraped-metrics.ts';
+import type { Registry } from 'prom-client';
+import { diskSpace } from './disk-room.ts';
+
+/** Exposes the space in the file system of `folder`. Each scrape measures it for the next one, so that a disk that hangs delays none. */
+export async function observeDiskSpace(registry: Registry, folder: string): Promise<void> {
+  let space = await diskSpace(folder);
+  let isMeasuring = false;
+  const measure = async (): Promise<void> => {
+    isMeasuring = true;
+    space = await diskSpace(folder);
+    isMeasuring = false;
+  };
+  const samplesOf = (bytes: number | undefined): Sample[] => (bytes === undefined ? [] : [[{}, bytes]]);
+  exposeGauge(registry, {
+    name: 'grapevine_disk_bytes',
+    help: 'Size of the file system with the data folder.',
+    samples: () => samplesOf(space?.totalBytes),
+  });
+  exposeGauge(registry, {
+    name: 'grapevine_disk_free_bytes',
+    help: 'Free space in the file system with the data folder, at the previous scrape.',
+    samples() {
+      if (!isMeasuring) void measure();
+      return samplesOf(space?.freeBytes);
+    },
+  });
+}
