@@ -8,13 +8,19 @@ export function count(value: number): string {
 
 /** Three digits at most, such as `0.42`, `17.3` and `1,204`. */
 export function brief(value: number): string {
-  if (value >= 100) return whole.format(Math.round(value));
-  return value >= 10 ? value.toFixed(1) : value.toFixed(value === 0 ? 0 : 2);
+  if (value >= 100 || Number.isInteger(value)) return whole.format(Math.round(value));
+  return value.toFixed(value >= 10 ? 1 : 2);
 }
 
 export function bytes(value: number): string {
   if (value < 1_000) return `${Math.round(value)} B`;
-  return value < 1_000_000 ? `${brief(value / 1_000)} kB` : `${brief(value / 1_000_000)} MB`;
+  if (value < 1e6) return `${brief(value / 1e3)} kB`;
+  return value < 1e9 ? `${brief(value / 1e6)} MB` : `${brief(value / 1e9)} GB`;
+}
+
+/** Formats a value that may be unknown. */
+export function orDash<Value>(value: Value | null | undefined, format: (value: Value) => string): string {
+  return value == null ? '–' : format(value);
 }
 
 export function milliseconds(value: number): string {
@@ -55,6 +61,11 @@ export function printable(text: string): string {
     const code = character.codePointAt(0) ?? 0;
     return `⟨U+${code.toString(16).toUpperCase().padStart(4, '0')}⟩`;
   });
+}
+
+/** Like `printable`, for the first `length` characters. */
+export function excerpt(text: string, length: number): string {
+  return text.length > length ? `${printable(text.slice(0, length))}…` : printable(text);
 }
 
 /** Control and format characters except tab and line feed. They include characters that change the text direction or have no width. */

@@ -9,6 +9,8 @@ export type Route =
   | { readonly page: 'message'; readonly id: string }
   | { readonly page: 'queues' }
   | { readonly page: 'queue'; readonly name: string }
+  | { readonly page: 'job'; readonly group: string; readonly id: string }
+  | { readonly page: 'schemas' }
   | { readonly page: 'revocations' }
   | { readonly page: 'compare'; readonly a: string | undefined; readonly b: string | undefined };
 
@@ -16,11 +18,13 @@ export const links = {
   overview: '#/',
   topics: '#/topics',
   queues: '#/queues',
+  schemas: '#/schemas',
   revocations: '#/revocations',
   compare: '#/compare',
   node: (name: string) => `#/nodes/${encodeURIComponent(name)}`,
   topic: (name: string) => `#/topics/${encodeURIComponent(name)}`,
   queue: (name: string) => `#/queues/${encodeURIComponent(name)}`,
+  job: (group: string, id: string) => `#/jobs/${encodeURIComponent(group)}/${encodeURIComponent(id)}`,
   message: (id: string) => `#/messages/${encodeURIComponent(id)}`,
   pair: (a: string, b: string) => `#/compare/${encodeURIComponent(a)}/${encodeURIComponent(b)}`,
 };
@@ -31,6 +35,8 @@ export function routeOf(hash: string): Route {
   if (kind === 'topics') return first === undefined ? { page: 'topics' } : { page: 'topic', name: first };
   if (kind === 'messages' && first !== undefined) return { page: 'message', id: first };
   if (kind === 'queues') return first === undefined ? { page: 'queues' } : { page: 'queue', name: first };
+  if (kind === 'jobs' && first !== undefined && second !== undefined) return { page: 'job', group: first, id: second };
+  if (kind === 'schemas') return { page: 'schemas' };
   if (kind === 'revocations') return { page: 'revocations' };
   if (kind === 'compare') return { page: 'compare', a: first, b: second };
   return { page: 'overview' };

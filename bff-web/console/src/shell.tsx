@@ -1,14 +1,17 @@
 import { useEffect, useRef } from 'preact/hooks';
+import { Scopes, useOwnScopes } from './api/permissions.ts';
 import { signOut } from './api/session.ts';
 import { useCluster } from './api/use-cluster.ts';
 import { useFigures } from './api/use-figures.ts';
 import { ComparePage } from './pages/compare-page.tsx';
+import { JobPage } from './pages/job-page.tsx';
 import { MessagePage } from './pages/message-page.tsx';
 import { NodePage } from './pages/node-page.tsx';
 import { OverviewPage } from './pages/overview-page.tsx';
 import { QueuePage } from './pages/queue-page.tsx';
 import { QueuesPage } from './pages/queues-page.tsx';
 import { RevocationsPage } from './pages/revocations-page.tsx';
+import { SchemasPage } from './pages/schemas-page.tsx';
 import { TopicPage } from './pages/topic-page.tsx';
 import { TopicsPage } from './pages/topics-page.tsx';
 import { CellMenu } from './parts/cell-menu.tsx';
@@ -18,7 +21,8 @@ import { links, type Route, useRoute } from './route.ts';
 const tabs = [
   { name: 'Overview', href: links.overview, pages: ['overview', 'node'] },
   { name: 'Topics', href: links.topics, pages: ['topics', 'topic', 'message'] },
-  { name: 'Queues', href: links.queues, pages: ['queues', 'queue'] },
+  { name: 'Queues', href: links.queues, pages: ['queues', 'queue', 'job'] },
+  { name: 'Schemas', href: links.schemas, pages: ['schemas'] },
   { name: 'Compare', href: links.compare, pages: ['compare'] },
   { name: 'Revocations', href: links.revocations, pages: ['revocations'] },
 ];
@@ -28,6 +32,7 @@ export function Shell() {
   const route = useRoute();
   const news = useCluster();
   const sampled = useFigures();
+  const scopes = useOwnScopes(news.connection);
   const main = useRef<HTMLElement>(null);
   const shown = JSON.stringify(route);
   const first = useRef(true);
@@ -63,7 +68,9 @@ export function Shell() {
         </button>
       </header>
       <main ref={main} id="main" tabIndex={-1}>
-        <Page route={route} news={news} sampled={sampled} />
+        <Scopes.Provider value={scopes}>
+          <Page route={route} news={news} sampled={sampled} />
+        </Scopes.Provider>
       </main>
     </>
   );
@@ -80,7 +87,7 @@ function Page({ route, news, sampled }: PageProps) {
     case 'overview':
       return <OverviewPage news={news} {...sampled} />;
     case 'node':
-      return <NodePage key={route.name} name={route.name} cluster={news.cluster} />;
+      return <NodePage key={route.name} name={route.name} cluster={news.cluster} figures={sampled.figures} />;
     case 'topics':
       return <TopicsPage />;
     case 'topic':
@@ -91,6 +98,10 @@ function Page({ route, news, sampled }: PageProps) {
       return <QueuesPage />;
     case 'queue':
       return <QueuePage key={route.name} name={route.name} />;
+    case 'job':
+      return <JobPage key={`${route.group} ${route.id}`} group={route.group} id={route.id} />;
+    case 'schemas':
+      return <SchemasPage />;
     case 'revocations':
       return <RevocationsPage />;
     case 'compare':

@@ -15,8 +15,8 @@ export function SignIn() {
       <form class="card" onSubmit={submit}>
         <h1>Grapevine console</h1>
         <p>
-          Shows whether all replicas agree. To sign in, open the link that <code>npm start</code> prints, or create a
-          token with <code>grapevine token --scope 'messages:read cluster:read'</code>.
+          To sign in, open the link that <code>npm start</code> prints. For a token that can open every page and change
+          nothing, run <code>grapevine token --scope 'cluster:read cluster:inspect messages:read'</code>.
         </p>
         {why !== undefined && (
           <p class="problem" role="alert">

@@ -136,7 +136,7 @@ test('a message comes with its proof, which the browser checks', async () => {
   await screen.picture('node');
 });
 
-test('a queue shows why each message waits, and operators pause it and repeat dead letters', async () => {
+test('a queue shows why each message waits, and operators pause it and redrive dead letters', async () => {
   const client = connect({ url: cluster.gateway, token: cluster.tokens.operator });
   const headers = { size: 'small' };
   await client.queue('labels').define({ filter: { headers }, rateLimit: { jobs: 100, perMs: 60_000 }, maxDepth: 500 });
@@ -186,8 +186,8 @@ test('a queue shows why each message waits, and operators pause it and repeat de
   await screen.page.locator('button:focus', { hasText: 'Resume…' }).waitFor();
   await screen.page.getByText('the group to resume. The last attempt failed: no paper').waitFor();
   for (const [body, action, outcome] of [
-    ['unwanted', 'Discard', 'Discarded the message'],
-    ['wanted', 'Repeat', 'Repeated the message'],
+    ['unwanted', 'Discard', 'Discarded'],
+    ['wanted', 'Redrive', 'Redrove'],
   ]) {
     const letter = screen.page.locator('tr', { has: screen.page.getByText(body, { exact: true }) });
     await letter.getByRole('button', { name: action }).press('Enter');
@@ -195,9 +195,9 @@ test('a queue shows why each message waits, and operators pause it and repeat de
     await screen.page.locator('.outcome:focus', { hasText: outcome }).waitFor();
     await letter.waitFor({ state: 'detached' });
   }
-  await screen.page.getByRole('button', { name: 'Repeat all…' }).press('Enter');
-  await dialog.getByRole('button', { name: 'Repeat all' }).press('Enter');
-  await screen.page.locator('.outcome:focus', { hasText: 'Repeated 1 message.' }).waitFor();
+  await screen.page.getByRole('button', { name: 'Redrive all…' }).press('Enter');
+  await dialog.getByRole('button', { name: 'Redrive all' }).press('Enter');
+  await screen.page.locator('.outcome:focus', { hasText: 'Redrove 1 message.' }).waitFor();
   await screen.page.getByText('No message has failed for good.').waitFor();
   await screen.picture('queue-paused');
   stop.abort();

@@ -9,11 +9,21 @@ const gatewaySchema = z.object({
   p90Ms: shareSchema,
   p99Ms: shareSchema,
   breakers: z.array(z.object({ upstream: z.string(), target: z.string(), state: z.string() })),
+  connections: z.number(),
   limitedPerSecond: z.number(),
   shedPerSecond: z.number(),
   cacheHitShare: shareSchema,
 });
 export type GatewayFigures = z.infer<typeof gatewaySchema>;
+
+const usageSchema = z.object({
+  name: z.string(),
+  memoryBytes: shareSchema,
+  databaseBytes: shareSchema,
+  diskFreeBytes: shareSchema,
+  diskBytes: shareSchema,
+});
+export type NodeUsage = z.infer<typeof usageSchema>;
 
 const figuresSchema = z.object({
   at: z.string().transform((text) => Date.parse(text)),
@@ -24,6 +34,10 @@ const figuresSchema = z.object({
   gossipBytesPerSecond: shareSchema,
   duplicateShare: shareSchema,
   pullsPerSecond: shareSchema,
+  deliveredJobsPerSecond: shareSchema,
+  failedJobsPerSecond: shareSchema,
+  unsettledJobs: shareSchema,
+  nodes: z.array(usageSchema),
   gateway: gatewaySchema.nullable(),
 });
 export type Figures = z.infer<typeof figuresSchema>;
@@ -35,6 +49,8 @@ const serviceSchema = z.object({
   version: z.string().nullable(),
   commit: z.string().nullable(),
   available: z.boolean(),
+  connections: shareSchema,
+  subscribers: shareSchema,
   certificates: z.array(z.object({ option: z.string(), expiresAt: z.string() })),
 });
 export type Service = z.infer<typeof serviceSchema>;
@@ -44,8 +60,14 @@ export const figuresAnswerSchema = z.object({
 });
 export const figuresQuery = `query Figures($since: DateTime) { cluster { figures(since: $since) {
   at verdict publishedPerSecond convergenceMs convergenceHighMs gossipBytesPerSecond duplicateShare pullsPerSecond
+  deliveredJobsPerSecond failedJobsPerSecond unsettledJobs nodes { name memoryBytes databaseBytes diskFreeBytes diskBytes }
   gateway {
     requests { route status perSecond } p50Ms p90Ms p99Ms breakers { upstream target state }
-    limitedPerSecond shedPerSecond cacheHitShare
+    connections limitedPerSecond shedPerSecond cacheHitShare
   }
-} services { kind name url version commit available certificates { option expiresAt } } } }`;
+} services { kind name url version commit available connections subscribers certificates { option expiresAt } } } }`;
+
+/** Returns the memory and disk of a node in a sample; undefined if it did not respond. */
+export function usageIn(sample: Figures | undefined, node: string): NodeUsage | undefined {
+  return sample?.nodes.find(({ name }) => name === node);
+}

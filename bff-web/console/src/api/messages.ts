@@ -1,5 +1,6 @@
 import type { MessageData } from '@grapevine/client/message.ts';
 import { z } from 'zod';
+import { backwardSchema, forwardSchema } from './page-info.ts';
 
 export interface Message extends MessageData {
   readonly origin: string;
@@ -14,16 +15,25 @@ export type Topic = z.infer<typeof topicSchema>;
 export const topicsSchema = z.object({
   topics: z.object({
     edges: z.array(z.object({ node: topicSchema })),
-    pageInfo: z.object({ hasNextPage: z.boolean(), endCursor: z.string().nullable() }),
+    pageInfo: forwardSchema,
   }),
 });
-export const topicsQuery = `query Topics($after: String) { topics(first: 100, after: $after) {
+export const topicsQuery = `query Topics($pattern: String, $after: String) { topics(first: 50, pattern: $pattern, after: $after) {
   edges { node { name count lastMessageAt } } pageInfo { hasNextPage endCursor }
 } }`;
 
 export const pageSchema = z.object({
-  messages: z.object({ edges: z.array(z.object({ node: messageSchema })) }),
+  messages: z.object({ edges: z.array(z.object({ node: messageSchema })), pageInfo: backwardSchema }),
 });
+
+/** The argument `filter` of a page. Times are in ISO 8601. */
+export interface MessageFilter {
+  readonly author?: string;
+  readonly key?: string;
+  readonly headers?: Readonly<Record<string, string>>;
+  readonly from?: string;
+  readonly until?: string;
+}
 
 export const addedSchema = z.object({ event: z.object({ message: messageSchema }) });
 

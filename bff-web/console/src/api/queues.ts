@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { forwardSchema } from './page-info.ts';
 
 const groupSchema = z.object({
   name: z.string(),
@@ -20,17 +21,21 @@ const groupSchema = z.object({
   depth: z.number(),
   oldestAt: z.string().nullable(),
   inFlight: z.number().nullable(),
+  activity: z
+    .object({ waitingWorkers: z.number(), idleMs: z.number().nullable(), doneLastMinute: z.number() })
+    .nullable(),
   retrying: z.number(),
   deadLetters: z.number(),
 });
 export type QueueGroup = z.infer<typeof groupSchema>;
 
-const groupFields =
-  'name topics filter { key author headers } ordered maxAttempts maxInFlight rateLimit { jobs perMs } maxDepth paused owner depth oldestAt inFlight retrying deadLetters';
-const nextSchema = z.object({ hasNextPage: z.boolean(), endCursor: z.string().nullable() });
+const groupFields = `name topics filter { key author headers } ordered maxAttempts maxInFlight rateLimit { jobs perMs } maxDepth paused owner
+  depth oldestAt inFlight activity { waitingWorkers idleMs doneLastMinute } retrying deadLetters`;
 
-export const groupsSchema = z.object({ queueGroups: z.object({ nodes: z.array(groupSchema), pageInfo: nextSchema }) });
-export const groupsQuery = `query Groups($after: String) { queueGroups(first: 100, after: $after) {
+export const groupsSchema = z.object({
+  queueGroups: z.object({ nodes: z.array(groupSchema), pageInfo: forwardSchema }),
+});
+export const groupsQuery = `query Groups($after: String) { queueGroups(first: 100, after: $after, askOwners: true) {
   nodes { ${groupFields} } pageInfo { hasNextPage endCursor }
 } }`;
 
@@ -38,6 +43,7 @@ const unsettledSchema = z.object({
   id: z.string(),
   topic: z.string(),
   key: z.string().nullable(),
+  body: z.string().nullable(),
   publishedAt: z.string(),
   attempts: z.number(),
   why: z.string(),
@@ -49,6 +55,7 @@ export type UnsettledMessage = z.infer<typeof unsettledSchema>;
 
 const deadLetterSchema = z.object({
   id: z.string(),
+  originalId: z.string().nullable(),
   topic: z.string(),
   reason: z.string(),
   attempts: z.number(),
@@ -58,24 +65,37 @@ const deadLetterSchema = z.object({
 export type DeadLetter = z.infer<typeof deadLetterSchema>;
 
 export const groupStateSchema = z.object({
-  unsettledMessages: z.object({ group: groupSchema, nodes: z.array(unsettledSchema), pageInfo: nextSchema }),
+  unsettledMessages: z.object({ group: groupSchema, nodes: z.array(unsettledSchema), pageInfo: forwardSchema }),
 });
 export const groupStateQuery = `query Group($group: String!, $after: String) {
   unsettledMessages(group: $group, first: 20, after: $after) {
     group { ${groupFields} }
-    nodes { id topic key publishedAt attempts why until reason behind }
+    nodes { id topic key body publishedAt attempts why until reason behind }
     pageInfo { hasNextPage endCursor }
   }
 }`;
 
 export const deadLettersSchema = z.object({
-  deadLetters: z.object({ nodes: z.array(deadLetterSchema), pageInfo: nextSchema }),
+  deadLetters: z.object({ nodes: z.array(deadLetterSchema), pageInfo: forwardSchema }),
 });
 export const deadLettersQuery = `query DeadLetters($group: String!, $after: String) {
   deadLetters(group: $group, first: 20, after: $after) {
-    nodes { id topic reason attempts failedAt body } pageInfo { hasNextPage endCursor }
+    nodes { id originalId topic reason attempts failedAt body } pageInfo { hasNextPage endCursor }
   }
 }`;
+
+const jobStatusSchema = z.object({
+  state: z.string(),
+  attempts: z.number(),
+  why: z.string().nullable(),
+  until: z.string().nullable(),
+  reason: z.string().nullable(),
+  progress: z.string().nullable(),
+  result: z.string().nullable(),
+});
+export type JobStatus = z.infer<typeof jobStatusSchema>;
+export const jobSchema = z.object({ job: jobStatusSchema });
+export const cancelSchema = z.object({ cancelJob: z.object({ state: z.string() }) });
 
 export const pauseSchema = z.object({ defineQueueGroup: z.object({ paused: z.boolean() }) });
 export const pauseMutation = `mutation Pause($group: String!, $paused: Boolean!) {

@@ -2,8 +2,10 @@ import { documents } from '@grapevine/client/documents.ts';
 import { verifyMessageProof } from '@grapevine/shared/verifier/verify-message.ts';
 import { useMemo, useState } from 'preact/hooks';
 import { messageAnswerSchema, proofAnswerSchema } from '../api/messages.ts';
+import { useMay } from '../api/permissions.ts';
 import { useQuery } from '../api/use-query.ts';
 import { count, dateAndTime, printable } from '../format.ts';
+import { Body } from '../parts/body.tsx';
 import { EraseDialog } from '../parts/erase-dialog.tsx';
 import { Facts } from '../parts/facts.tsx';
 import { Problem } from '../parts/problem.tsx';
@@ -11,12 +13,10 @@ import { ShortHash } from '../parts/short-hash.tsx';
 import { ProofView } from '../proof/proof-view.tsx';
 import { links } from '../route.ts';
 
-/** Characters of a body to show: more than fits on a screen, but not enough to slow down a browser. */
-const shownCharacters = 20_000;
-
 /** Shows a message, and verifies the proof that it is in its origin's signed log. */
 export function MessagePage({ id }: { readonly id: string }) {
   const { data, problem } = useQuery(messageAnswerSchema, documents.placedMessage, { id });
+  const may = useMay();
   const proof = useQuery(proofAnswerSchema, documents.proof, { id });
   const document = proof.data?.inclusionProof;
   const outcome = useMemo(() => (document == null ? undefined : verifyMessageProof(document)), [document]);
@@ -80,16 +80,14 @@ export function MessagePage({ id }: { readonly id: string }) {
           <>
             <Facts facts={facts} />
             <h2>Body</h2>
-            <pre class="body stranger">
-              {printable(message.body.slice(0, shownCharacters))}
-              {message.body.length > shownCharacters &&
-                `… ${count(message.body.length - shownCharacters)} more characters`}
-            </pre>
-            <div class="actions">
-              <button type="button" onClick={() => setErasing(true)}>
-                Erase…
-              </button>
-            </div>
+            <Body text={message.body} />
+            {may('messages:erase', message.topic) && (
+              <div class="actions">
+                <button type="button" onClick={() => setErasing(true)}>
+                  Erase…
+                </button>
+              </div>
+            )}
           </>
         )}
         {erased && (

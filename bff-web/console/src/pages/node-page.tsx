@@ -1,10 +1,12 @@
 import type { Cluster } from '../api/cluster.ts';
 import { lagOf, pairOf } from '../api/cluster.ts';
 import { headsQuery, headsSchema } from '../api/comparison.ts';
+import type { Figures } from '../api/figures.ts';
 import { useQuery } from '../api/use-query.ts';
 import { count, dateAndTime, duration, printable } from '../format.ts';
 import { DataTable } from '../parts/data-table.tsx';
 import { Facts } from '../parts/facts.tsx';
+import { NodeCharts } from '../parts/node-charts.tsx';
 import { NodeState } from '../parts/node-table.tsx';
 import { Problem } from '../parts/problem.tsx';
 import { Release } from '../parts/release.tsx';
@@ -14,10 +16,11 @@ import { links } from '../route.ts';
 interface NodePageProps {
   readonly name: string;
   readonly cluster: Cluster | undefined;
+  readonly figures: readonly Figures[];
 }
 
 /** Details of one node. */
-export function NodePage({ name, cluster }: NodePageProps) {
+export function NodePage({ name, cluster, figures }: NodePageProps) {
   const node = cluster?.nodes.find((one) => one.name === name);
   const { data, problem, again } = useQuery(headsSchema, headsQuery);
   if (cluster === undefined) return <p class="note">Loading…</p>;
@@ -59,6 +62,10 @@ export function NodePage({ name, cluster }: NodePageProps) {
           </p>
         )}
         <Facts facts={facts} />
+      </section>
+      <section class="card" aria-labelledby="usage-title">
+        <h2 id="usage-title">Memory and disk, last 15 minutes</h2>
+        <NodeCharts name={name} figures={figures} />
       </section>
       <section class="card" aria-labelledby="peers-title">
         <h2 id="peers-title">Compared with other nodes</h2>

@@ -1,5 +1,6 @@
 import type { Cluster, Verdict } from '../api/cluster.ts';
 import type { Figures, Service } from '../api/figures.ts';
+import { useMay } from '../api/permissions.ts';
 import type { ClusterNews } from '../api/use-cluster.ts';
 import { counted, printable } from '../format.ts';
 import { Breakers } from '../parts/breakers.tsx';
@@ -7,7 +8,9 @@ import { ClusterCharts } from '../parts/cluster-charts.tsx';
 import { GatewayCharts } from '../parts/gateway-charts.tsx';
 import { Matrix } from '../parts/matrix.tsx';
 import { NodeTable } from '../parts/node-table.tsx';
+import { QueueSummary } from '../parts/queue-summary.tsx';
 import { ServiceTable } from '../parts/service-table.tsx';
+import { TrafficCharts } from '../parts/traffic-charts.tsx';
 import { VerdictBanner } from '../parts/verdict-banner.tsx';
 
 interface OverviewPageProps {
@@ -16,9 +19,10 @@ interface OverviewPageProps {
   readonly services: readonly Service[];
 }
 
-/** The first page: whether the replicas agree, which nodes are behind or damaged, and statistics of the cluster and the gateway. */
+/** The first page: whether the replicas agree, which nodes and queues need attention, and statistics. */
 export function OverviewPage({ news, figures, services }: OverviewPageProps) {
   const { cluster, since, sawChange, connection, problem } = news;
+  const may = useMay();
   if (cluster === undefined) return <Waiting problem={problem} />;
   const gateway = figures.at(-1)?.gateway ?? null;
   const start = sawChange ? { since, exact: true } : startOf(cluster.consistency.verdict, figures, since);
@@ -28,7 +32,7 @@ export function OverviewPage({ news, figures, services }: OverviewPageProps) {
       <div class="columns">
         <section class="card" aria-labelledby="nodes-title">
           <h2 id="nodes-title">Nodes</h2>
-          <NodeTable cluster={cluster} />
+          <NodeTable cluster={cluster} sample={figures.at(-1)} />
           <Troubles cluster={cluster} />
           <Versions cluster={cluster} services={services} />
         </section>
@@ -38,16 +42,17 @@ export function OverviewPage({ news, figures, services }: OverviewPageProps) {
           <p class="note">State of the row’s node compared with the column’s node. Select a cell for details.</p>
         </section>
       </div>
+      {(may('cluster:inspect') || may('queues:work')) && <QueueSummary />}
+      <section class="card" aria-labelledby="traffic-title">
+        <h2 id="traffic-title">Messages and jobs, last 15 minutes</h2>
+        <TrafficCharts figures={figures} />
+      </section>
       {services.length > 0 && (
         <section class="card" aria-labelledby="services-title">
           <h2 id="services-title">Gateways and BFFs</h2>
           <ServiceTable services={services} />
         </section>
       )}
-      <section class="card" aria-labelledby="cluster-title">
-        <h2 id="cluster-title">Cluster, last 15 minutes</h2>
-        <ClusterCharts figures={figures} />
-      </section>
       <section class="card" aria-labelledby="gateway-title">
         <h2 id="gateway-title">Gateway, last 15 minutes</h2>
         {gateway !== null && <Breakers breakers={gateway.breakers} />}
@@ -56,6 +61,10 @@ export function OverviewPage({ news, figures, services }: OverviewPageProps) {
         ) : (
           <p class="note">No metrics of the gateway yet. Set bffWeb.gatewayMetrics to their URL.</p>
         )}
+      </section>
+      <section class="card" aria-labelledby="replication-title">
+        <h2 id="replication-title">Replication, last 15 minutes</h2>
+        <ClusterCharts figures={figures} />
       </section>
     </>
   );

@@ -1,6 +1,6 @@
-import type { ComponentProps } from 'preact';
 import { useState } from 'preact/hooks';
 import { ask } from '../api/graphql.ts';
+import { useMay } from '../api/permissions.ts';
 import {
   groupStateQuery,
   groupStateSchema,
@@ -10,20 +10,26 @@ import {
   removeGroupMutation,
   removeGroupSchema,
 } from '../api/queues.ts';
+import { usePages } from '../api/use-pages.ts';
 import { usePolledQuery } from '../api/use-polled-query.ts';
-import { count, counted, duration, milliseconds, printable } from '../format.ts';
-import { ConfirmDialog } from '../parts/confirm-dialog.tsx';
+import { count, counted, duration, milliseconds, orDash, printable } from '../format.ts';
+import { ConfirmedAction } from '../parts/confirmed-action.tsx';
 import { DeadLetters } from '../parts/dead-letters.tsx';
 import { Facts } from '../parts/facts.tsx';
+import { GroupBadge } from '../parts/group-table.tsx';
+import { Pager } from '../parts/pager.tsx';
 import { Problem } from '../parts/problem.tsx';
 import { UnsettledMessages } from '../parts/unsettled-messages.tsx';
 import { links } from '../route.ts';
-import { GroupState } from './queues-page.tsx';
 
-/** Shows what a group has to do and why its messages wait. Operators can pause and remove it, and repeat its dead letters. */
+/** Shows what a group has to do and why its messages wait. Operators can pause and remove it, and redrive its dead letters. */
 export function QueuePage({ name }: { readonly name: string }) {
-  const [after, setAfter] = useState<string | null>(null);
-  const { data, problem, again } = usePolledQuery(groupStateSchema, groupStateQuery, { group: name, after });
+  const may = useMay();
+  const pages = usePages();
+  const { data, problem, again } = usePolledQuery(groupStateSchema, groupStateQuery, {
+    group: name,
+    after: pages.cursor,
+  });
   // While the next page is loading, the state of the group stays.
   const [known, setKnown] = useState<QueueGroup | undefined>();
   const group = problem === undefined ? (data?.unsettledMessages.group ?? known) : undefined;
@@ -32,7 +38,7 @@ export function QueuePage({ name }: { readonly name: string }) {
     <>
       <section class="card" aria-labelledby="queue-title">
         <h1 id="queue-title">
-          <span class="stranger">{printable(name)}</span> {group !== undefined && <GroupState group={group} />}
+          <span class="stranger">{printable(name)}</span> {group !== undefined && <GroupBadge group={group} />}
         </h1>
         <Problem problem={problem} />
         {group === undefined && problem === undefined && <p class="note">Loading…</p>}
@@ -41,10 +47,12 @@ export function QueuePage({ name }: { readonly name: string }) {
             <div class="figures">
               <Facts facts={factsOf(group)} />
             </div>
-            <div class="actions">
-              <Pause group={group} onDone={again} />
-              <Remove group={group} onDone={() => location.assign(links.queues)} />
-            </div>
+            {may('queues:work', name) && (
+              <div class="actions">
+                <Pause group={group} onDone={again} />
+                <Remove group={group} onDone={() => location.assign(links.queues)} />
+              </div>
+            )}
           </>
         )}
       </section>
@@ -55,36 +63,19 @@ export function QueuePage({ name }: { readonly name: string }) {
             {data === undefined ? (
               <p class="note">Loading…</p>
             ) : (
-              <UnsettledMessages messages={data.unsettledMessages.nodes} />
+              <UnsettledMessages group={name} messages={data.unsettledMessages.nodes} />
             )}
-            <Pager next={data?.unsettledMessages.pageInfo.endCursor ?? null} after={after} onChange={setAfter} />
+            <Pager
+              pages={pages}
+              next={data?.unsettledMessages.pageInfo.next}
+              back="Previous messages"
+              forward="Next messages"
+            />
           </section>
-          <DeadLetters group={name} total={group.deadLetters} onChange={again} />
+          <DeadLetters group={group} onChange={again} />
         </>
       )}
     </>
-  );
-}
-
-interface PagerProps {
-  /** Cursor of the next page; null at the end. */
-  readonly next: string | null;
-  /** Cursor of this page; null for the first one. */
-  readonly after: string | null;
-  readonly onChange: (after: string | null) => void;
-}
-
-function Pager({ next, after, onChange }: PagerProps) {
-  if (next === null && after === null) return null;
-  return (
-    <div class="actions">
-      <button type="button" disabled={after === null} onClick={() => onChange(null)}>
-        First page
-      </button>{' '}
-      <button type="button" disabled={next === null} onClick={() => onChange(next)}>
-        Next page
-      </button>
-    </div>
   );
 }
 
@@ -101,11 +92,14 @@ function rateOf({ jobs, perMs }: NonNullable<QueueGroup['rateLimit']>): string {
 
 function factsOf(group: QueueGroup) {
   const { topics, ordered, maxAttempts, maxInFlight, owner, depth, oldestAt, inFlight, retrying, deadLetters } = group;
-  const { rateLimit, maxDepth } = group;
+  const { rateLimit, maxDepth, activity } = group;
   return [
     ['Unsettled messages', maxDepth === null ? count(depth) : `${count(depth)} of ${count(maxDepth)}`],
     ['Oldest', oldestAt === null ? '–' : duration(Date.now() - Date.parse(oldestAt))],
     ['In flight', `${count(inFlight ?? 0)} of ${count(maxInFlight)}`],
+    ['Idle workers', orDash(activity?.waitingWorkers, count)],
+    ['Last request of a worker', orDash(activity?.idleMs, (ms) => (ms === 0 ? 'now' : `${duration(ms)} ago`))],
+    ['Done in the last minute', orDash(activity?.doneLastMinute, count)],
     ['Retrying', count(retrying)],
     ['Dead letters', count(deadLetters)],
     ['Attempts', `at most ${count(maxAttempts)}`],
@@ -167,27 +161,5 @@ function Remove({ group: { name, depth }, onDone }: ActionProps) {
         can erase them. Workers that still run get an error. If you define the group again, it starts as a new one.
       </p>
     </ConfirmedAction>
-  );
-}
-
-type ConfirmedActionProps = Omit<ComponentProps<typeof ConfirmDialog>, 'onClose'> & {
-  readonly label: string;
-  readonly onDone: () => void;
-};
-
-/** A button whose action needs a confirmation. */
-function ConfirmedAction({ label, onDone, ...dialog }: ConfirmedActionProps) {
-  const [isAsking, setAsking] = useState(false);
-  const close = (done: boolean): void => {
-    setAsking(false);
-    if (done) onDone();
-  };
-  return (
-    <>
-      <button type="button" onClick={() => setAsking(true)}>
-        {label}
-      </button>{' '}
-      {isAsking && <ConfirmDialog {...dialog} onClose={close} />}
-    </>
   );
 }

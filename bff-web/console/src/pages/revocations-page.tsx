@@ -1,5 +1,6 @@
 import { documents } from '@grapevine/client/documents.ts';
 import { useState } from 'preact/hooks';
+import { useMay } from '../api/permissions.ts';
 import { type Revocation, revocationsSchema } from '../api/revocations.ts';
 import { usePolledQuery } from '../api/use-polled-query.ts';
 import { count, dateAndTime, printable } from '../format.ts';
@@ -9,6 +10,7 @@ import { RevokeForm } from '../parts/revoke-form.tsx';
 
 /** Lists the revocations that apply, and adds one. */
 export function RevocationsPage() {
+  const may = useMay();
   const [id, setId] = useState('');
   const variables = id === '' ? {} : { id };
   const { data, problem, again } = usePolledQuery(revocationsSchema, documents.revocations, variables);
@@ -17,7 +19,11 @@ export function RevocationsPage() {
     <>
       <section class="card" aria-labelledby="revoke-title">
         <h1 id="revoke-title">Revocations</h1>
-        <RevokeForm onRevoked={again} />
+        {may('cluster:revoke') || may('cluster:admin') ? (
+          <RevokeForm onRevoked={again} />
+        ) : (
+          <p class="note">Revoking needs the scope cluster:revoke.</p>
+        )}
       </section>
       <section class="card" aria-labelledby="revocations-title">
         <h2 id="revocations-title">In force</h2>

@@ -1,15 +1,16 @@
-import { useRef } from 'preact/hooks';
+import { useRef, useState } from 'preact/hooks';
 import { type Topic, topicsQuery, topicsSchema } from '../api/messages.ts';
-import { useQuery } from '../api/use-query.ts';
+import { usePages } from '../api/use-pages.ts';
+import { usePolledQuery } from '../api/use-polled-query.ts';
 import { count, dateAndTime, printable } from '../format.ts';
 import { type Column, DataTable } from '../parts/data-table.tsx';
+import { Pager } from '../parts/pager.tsx';
 import { Problem } from '../parts/problem.tsx';
 import { links } from '../route.ts';
 
 /** Lists topics, and opens messages by id and topics by name. */
 export function TopicsPage() {
-  const { data, problem, again } = useQuery(topicsSchema, topicsQuery);
-  const topics = data?.topics.edges.map(({ node }) => node) ?? [];
+  const [prefix, setPrefix] = useState('');
   return (
     <>
       <section class="card" aria-labelledby="find-title">
@@ -20,27 +21,51 @@ export function TopicsPage() {
         </div>
       </section>
       <section class="card" aria-labelledby="topics-title">
-        <h2 id="topics-title">
-          Topics{' '}
-          <button type="button" class="quiet" onClick={again}>
-            Refresh
-          </button>
-        </h2>
-        <Problem problem={problem} />
-        {data !== undefined && topics.length === 0 && (
-          <p class="note">There are no topics yet. Open one by name above and publish a test message.</p>
-        )}
-        {topics.length > 0 && <DataTable caption="Topics" columns={columns} rows={topics} keyOf={({ name }) => name} />}
-        {data?.topics.pageInfo.hasNextPage === true && (
-          <p class="note">Only the first {topics.length} topics are shown; open others by name.</p>
-        )}
+        <h2 id="topics-title">Topics</h2>
+        <div class="fields">
+          <label>
+            Name starts with
+            <input
+              type="search"
+              maxLength={199}
+              spellcheck={false}
+              onInput={({ currentTarget }) => setPrefix(currentTarget.value.trim())}
+            />
+          </label>
+        </div>
+        <TopicList key={prefix} prefix={prefix} />
       </section>
     </>
   );
 }
 
+function TopicList({ prefix }: { readonly prefix: string }) {
+  const pages = usePages();
+  const { data, problem } = usePolledQuery(topicsSchema, topicsQuery, { pattern: `${prefix}*`, after: pages.cursor });
+  const topics = data?.topics.edges.map(({ node }) => node) ?? [];
+  return (
+    <>
+      <Problem problem={problem} />
+      {data !== undefined && topics.length === 0 && (
+        <p class="note">
+          {prefix === '' ? 'There are no topics yet. One appears with its first message.' : 'No topic matches.'}
+        </p>
+      )}
+      {topics.length > 0 && <DataTable caption="Topics" columns={columns} rows={topics} keyOf={({ name }) => name} />}
+      <Pager pages={pages} next={data?.topics.pageInfo.next} back="Previous topics" forward="Next topics" />
+    </>
+  );
+}
+
 const columns: readonly Column<Topic>[] = [
-  { name: 'Topic', cell: ({ name }) => <a href={links.topic(name)}>{printable(name)}</a> },
+  {
+    name: 'Topic',
+    cell: ({ name }) => (
+      <a class="stranger" href={links.topic(name)}>
+        {printable(name)}
+      </a>
+    ),
+  },
   { name: 'Messages', class: 'number', cell: ({ count: messages }) => count(messages) },
   { name: 'Last message', cell: ({ lastMessageAt }) => dateAndTime(lastMessageAt) },
 ];

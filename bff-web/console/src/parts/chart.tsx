@@ -20,7 +20,7 @@ interface ChartProps {
   readonly format: (value: number) => string;
 }
 
-const heightPx = 120;
+const heightPx = 170;
 const windowSeconds = 15 * 60;
 
 /** A line chart of the last 15 minutes, with the newest values beside the title. */
@@ -84,7 +84,7 @@ function optionsFor(box: HTMLElement, lines: readonly Line[], format: (value: nu
   const colour = (name: string): string => getComputedStyle(box).getPropertyValue(name).trim();
   const axis = {
     stroke: colour('--faint-ink'),
-    font: '11px system-ui, sans-serif',
+    font: '12px system-ui, sans-serif',
     grid: { stroke: colour('--line'), width: 1 },
     ticks: { show: false },
   };
@@ -101,8 +101,8 @@ function optionsFor(box: HTMLElement, lines: readonly Line[], format: (value: nu
       y: { range: (_plot, _min, max) => [0, max > 0 ? max * 1.15 : 1] },
     },
     axes: [
-      { ...axis, space: 70, size: 24, values: (_plot, splits) => splits.map(clock) },
-      { ...axis, size: 64, space: 32, values: (_plot, splits) => splits.map(format) },
+      { ...axis, space: 50, size: 26, values: (_plot, splits) => splits.map(clock) },
+      { ...axis, size: 68, space: 32, values: (_plot, splits) => splits.map(format) },
     ],
     series: [
       {},

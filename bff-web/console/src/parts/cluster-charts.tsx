@@ -2,20 +2,13 @@ import type { Figures } from '../api/figures.ts';
 import { brief, bytes, milliseconds, percent } from '../format.ts';
 import { Chart } from './chart.tsx';
 
-/** Charts of the nodes' statistics. */
+/** Charts of the replication between the nodes. */
 export function ClusterCharts({ figures }: { readonly figures: readonly Figures[] }) {
   const moments = figures.map(({ at }) => at);
-  const of = (name: keyof Omit<Figures, 'at' | 'verdict' | 'gateway'>): (number | null)[] =>
+  const of = (name: keyof Omit<Figures, 'at' | 'verdict' | 'nodes' | 'gateway'>): (number | null)[] =>
     figures.map((one) => one[name]);
   return (
     <div class="charts">
-      <Chart
-        title="Published"
-        note="Messages per second"
-        moments={moments}
-        format={brief}
-        lines={[{ name: '', colour: '--line-1', values: of('publishedPerSecond') }]}
-      />
       <Chart
         title="Convergence"
         note="From publish to other disks"

@@ -1,99 +1,89 @@
-import { useEffect, useRef, useState } from 'preact/hooks';
+import { useRef, useState } from 'preact/hooks';
 import { ask } from '../api/graphql.ts';
+import { useMay } from '../api/permissions.ts';
 import {
   type DeadLetter,
   deadLettersQuery,
   deadLettersSchema,
-  discardMutation,
-  discardSchema,
+  type QueueGroup,
   redriveMutation,
-  redriveOneMutation,
-  redriveOneSchema,
   redriveSchema,
 } from '../api/queues.ts';
+import { usePages } from '../api/use-pages.ts';
 import { usePolledQuery } from '../api/use-polled-query.ts';
-import { count, counted, dateAndTime, printable, shortId } from '../format.ts';
+import { count, counted, dateAndTime, excerpt, printable, shortId } from '../format.ts';
+import { links } from '../route.ts';
 import { ConfirmDialog } from './confirm-dialog.tsx';
 import { type Column, DataTable } from './data-table.tsx';
+import { JobLink } from './job-link.tsx';
+import { LetterActions, mayDiscard, mayRedrive } from './letter-actions.tsx';
+import { Outcome } from './outcome.tsx';
+import { Pager } from './pager.tsx';
 import { Problem } from './problem.tsx';
-import { MessageLink } from './unsettled-messages.tsx';
 
 interface DeadLettersProps {
-  readonly group: string;
-  /** Number of dead letters. */
-  readonly total: number;
+  readonly group: QueueGroup;
   readonly onChange: () => void;
 }
-
-/** What the user is asked to confirm. */
-type Question = { readonly action: 'repeat-all' } | { readonly action: 'repeat' | 'discard'; readonly id: string };
 
 /** Characters of a body to show. */
 const shownCharacters = 80;
 
-/** Lists messages that failed for good with their reasons, and repeats or discards them on request. */
-export function DeadLetters({ group, total, onChange }: DeadLettersProps) {
-  const { data, problem, again } = usePolledQuery(deadLettersSchema, deadLettersQuery, { group });
-  const [question, setQuestion] = useState<Question | undefined>();
-  const [result, setResult] = useState('');
-  const status = useRef<HTMLParagraphElement>(null);
-  // The button with the focus may be gone.
-  useEffect(() => {
-    if (result !== '') status.current?.focus();
-  }, [result]);
+/** Lists messages that failed for good with their reasons, and redrives or discards them on request. */
+export function DeadLetters({ group: { name: group, topics, deadLetters: total }, onChange }: DeadLettersProps) {
+  const may = useMay();
+  const pages = usePages();
+  const { data, problem, again } = usePolledQuery(deadLettersSchema, deadLettersQuery, { group, after: pages.cursor });
+  const [outcome, setOutcome] = useState('');
+  const [isAsking, setAsking] = useState(false);
+  const redriven = useRef('');
   const letters = data?.deadLetters.nodes ?? [];
-  const repeatAll = async (): Promise<void> => setResult(await redriveAll(group));
-  const repeat = async (id: string): Promise<void> => {
-    await ask(redriveOneSchema, redriveOneMutation, { group, id });
-    setResult(`Repeated the message ${shortId(id)}.`);
-  };
-  const discard = async (id: string): Promise<void> => {
-    await ask(discardSchema, discardMutation, { group, id });
-    setResult(`Discarded the message ${shortId(id)}.`);
-  };
-  const close = (done: boolean): void => {
-    setQuestion(undefined);
-    if (!done) return;
+  const show = (text: string): void => {
+    setOutcome(text);
     again();
     onChange();
+  };
+  const actions: Column<DeadLetter> = {
+    name: 'Actions',
+    class: 'wide',
+    cell: ({ id, originalId, topic }) => (
+      <LetterActions group={group} id={id} jobId={originalId ?? id} topic={topic} onDone={show} />
+    ),
   };
   return (
     <section class="card" aria-labelledby="dead-title">
       <h2 id="dead-title">Dead letters</h2>
       <Problem problem={problem} />
-      {result !== '' && (
-        <p class="outcome" data-tone="equal" role="status" ref={status} tabIndex={-1}>
-          {result}
-        </p>
-      )}
-      {data !== undefined && letters.length === 0 && <p class="note">No message has failed for good.</p>}
+      <Outcome text={outcome} />
+      {data !== undefined && total === 0 && letters.length === 0 && <p class="note">No message has failed for good.</p>}
       {letters.length > 0 && (
-        <>
-          <DataTable
-            caption="Dead letters, oldest first"
-            columns={[...columns, actionsColumn(setQuestion)]}
-            rows={letters}
-            keyOf={({ id }) => id}
-          />
-          {total > letters.length && (
-            <p class="note">
-              These are the oldest {letters.length} of {count(total)}.
-            </p>
-          )}
-          <div class="actions">
-            <button type="button" onClick={() => setQuestion({ action: 'repeat-all' })}>
-              Repeat all…
-            </button>
-          </div>
-        </>
+        <DataTable
+          caption="Dead letters, oldest first"
+          columns={mayDiscard(may, group) ? [...columnsOf(group), actions] : columnsOf(group)}
+          rows={letters}
+          keyOf={({ id }) => id}
+        />
       )}
-      {question?.action === 'repeat-all' && (
+      <Pager pages={pages} next={data?.deadLetters.pageInfo.next} back="Previous letters" forward="Next letters" />
+      {letters.length > 0 && mayRedrive(may, group, topics) && (
+        <div class="actions">
+          <button type="button" onClick={() => setAsking(true)}>
+            Redrive all…
+          </button>
+        </div>
+      )}
+      {isAsking && (
         <ConfirmDialog
-          title={`Repeat ${counted(total, 'dead letter')}?`}
-          action="Repeat all"
-          busy="Repeating…"
-          run={repeatAll}
-          onClose={close}
+          title={`Redrive ${counted(total, 'dead letter')}?`}
+          action="Redrive all"
+          busy="Redriving…"
+          run={async () => {
+            redriven.current = await redriveAll(group);
+          }}
+          onClose={(done) => {
+            setAsking(false);
+            if (done) show(redriven.current);
+          }}
         >
           <p>
             They are published to their topics once more, with you as the author. Subscriptions show them again, but
@@ -101,78 +91,40 @@ export function DeadLetters({ group, total, onChange }: DeadLettersProps) {
           </p>
         </ConfirmDialog>
       )}
-      {question?.action === 'repeat' && (
-        <ConfirmDialog
-          title="Repeat this dead letter?"
-          action="Repeat"
-          busy="Repeating…"
-          run={() => repeat(question.id)}
-          onClose={close}
-        >
-          <p>It is published to its topic once more, with you as the author. Other groups skip it.</p>
-        </ConfirmDialog>
-      )}
-      {question?.action === 'discard' && (
-        <ConfirmDialog
-          title="Discard this dead letter?"
-          action="Discard"
-          busy="Discarding…"
-          isDangerous
-          run={() => discard(question.id)}
-          onClose={close}
-        >
-          <p>It leaves this list and is not repeated. The message stays in its topic until it is erased.</p>
-        </ConfirmDialog>
-      )}
     </section>
   );
 }
 
-const columns: readonly Column<DeadLetter>[] = [
-  { name: 'Message', cell: ({ id }) => <MessageLink id={id} /> },
+const columnsOf = (group: string): readonly Column<DeadLetter>[] => [
+  {
+    name: 'Job',
+    cell: ({ id, originalId }) =>
+      originalId === null ? (
+        <a href={links.message(id)}>
+          <code>{shortId(id)}…</code>
+        </a>
+      ) : (
+        <JobLink group={group} id={originalId} />
+      ),
+  },
+  { name: 'Body', class: 'stranger wide', cell: ({ body }) => <code>{excerpt(body, shownCharacters)}</code> },
   { name: 'Reason', class: 'stranger reason', cell: ({ reason }) => printable(reason) },
   { name: 'Attempts', class: 'number', cell: ({ attempts }) => count(attempts) },
   { name: 'Failed', cell: ({ failedAt }) => dateAndTime(failedAt) },
-  {
-    name: 'Body',
-    class: 'stranger',
-    cell: ({ body }) => (
-      <code>
-        {printable(body.slice(0, shownCharacters))}
-        {body.length > shownCharacters && '…'}
-      </code>
-    ),
-  },
 ];
-
-function actionsColumn(onAsk: (question: Question) => void): Column<DeadLetter> {
-  return {
-    name: 'Actions',
-    cell: ({ id }) => (
-      <>
-        <button type="button" aria-label={`Repeat ${shortId(id)}…`} onClick={() => onAsk({ action: 'repeat', id })}>
-          Repeat…
-        </button>{' '}
-        <button type="button" aria-label={`Discard ${shortId(id)}…`} onClick={() => onAsk({ action: 'discard', id })}>
-          Discard…
-        </button>
-      </>
-    ),
-  };
-}
 
 /** Returns what became of the dead letters. */
 async function redriveAll(group: string): Promise<string> {
   const refused = new Map<string, string>();
-  let repeated = 0;
+  let redriven = 0;
   for (;;) {
     const { redriveDeadLetters: step } = await ask(redriveSchema, redriveMutation, { group });
-    repeated += step.redriven;
+    redriven += step.redriven;
     const news = step.refused.filter(({ id }) => !refused.has(id));
     for (const { id, detail } of news) refused.set(id, detail);
     if (step.remaining > 0 && (step.redriven > 0 || news.length > 0)) continue;
     const [reason] = refused.values();
-    const done = `Repeated ${counted(repeated, 'message')}.`;
+    const done = `Redrove ${counted(redriven, 'message')}.`;
     return reason === undefined ? done : `${done} ${counted(refused.size, 'message')} stayed: ${printable(reason)}`;
   }
 }

@@ -12,6 +12,13 @@ export function GatewayCharts({ figures }: { readonly figures: readonly Figures[
   return (
     <div class="charts">
       <Chart
+        title="Connections"
+        note="Open WebSockets, streams and requests"
+        moments={moments}
+        format={brief}
+        lines={[{ name: '', colour: '--line-1', values: of(({ connections }) => connections) }]}
+      />
+      <Chart
         title="Requests"
         note="Per second, by route"
         moments={moments}
@@ -26,7 +33,7 @@ export function GatewayCharts({ figures }: { readonly figures: readonly Figures[
         lines={[
           { name: '2xx', colour: '--line-1', values: of((gateway) => rateOf(gateway, '2xx')) },
           { name: '4xx', colour: '--line-2', values: of((gateway) => rateOf(gateway, '4xx')) },
-          { name: '5xx', colour: '--line-4', values: of((gateway) => rateOf(gateway, '5xx')) },
+          { name: '5xx', colour: '--line-error', values: of((gateway) => rateOf(gateway, '5xx')) },
         ]}
       />
       <Chart

@@ -1,5 +1,5 @@
 import type { Message } from '../api/messages.ts';
-import { dateAndTime, printable } from '../format.ts';
+import { dateAndTime, excerpt, printable } from '../format.ts';
 import { links } from '../route.ts';
 
 /** Characters of a body to show. */
@@ -19,10 +19,7 @@ export function MessageList({ messages }: { readonly messages: readonly Message[
             <span class="stranger">{printable(author)}</span>
             {key !== null && <span class="stranger">key {printable(key)}</span>}
           </p>
-          <pre class="stranger">
-            {printable(body.slice(0, shownCharacters))}
-            {body.length > shownCharacters && '…'}
-          </pre>
+          <pre class="stranger">{excerpt(body, shownCharacters)}</pre>
         </li>
       ))}
     </ol>

@@ -1,28 +1,39 @@
 import { type Cluster, type ClusterNode, lagOf } from '../api/cluster.ts';
-import { count, counted, duration } from '../format.ts';
+import { type Figures, type NodeUsage, usageIn } from '../api/figures.ts';
+import { bytes, count, counted, duration, orDash } from '../format.ts';
 import { links } from '../route.ts';
 import { type Column, DataTable } from './data-table.tsx';
 import { Release } from './release.tsx';
-import { ShortHash } from './short-hash.tsx';
+
+/** Share of a disk below which its free space is shown as a problem. */
+const lowDiskShare = 0.1;
+
+interface NodeTableProps {
+  readonly cluster: Cluster;
+  /** The newest statistics. */
+  readonly sample: Figures | undefined;
+}
 
 /** Lists all nodes with their state. */
-export function NodeTable({ cluster }: { readonly cluster: Cluster }) {
+export function NodeTable({ cluster, sample }: NodeTableProps) {
   const lag = ({ name, reachable }: ClusterNode) => {
     const missing = lagOf(cluster, name);
     if (!reachable) return '–';
     return missing === 0 ? '0' : <strong data-tone="behind">{count(missing)}</strong>;
   };
-  const columns = [...first, { name: 'Lag', class: 'number', cell: lag }, ...last];
+  const columns: readonly Column<ClusterNode>[] = [
+    ...first,
+    { name: 'Lag', class: 'number', cell: lag },
+    { name: 'Memory', class: 'number', cell: ({ name }) => orDash(usageIn(sample, name)?.memoryBytes, bytes) },
+    { name: 'Free disk', class: 'number', cell: ({ name }) => <FreeDisk usage={usageIn(sample, name)} /> },
+    ...last,
+  ];
   return <DataTable caption="Nodes" columns={columns} rows={cluster.nodes} keyOf={({ name }) => name} />;
 }
 
 const first: readonly Column<ClusterNode>[] = [
   { name: 'Node', cell: ({ name }) => <a href={links.node(name)}>{name}</a> },
   { name: 'State', cell: (node) => <NodeState node={node} /> },
-  {
-    name: 'Root',
-    cell: ({ name, root }) => (root === null ? '–' : <ShortHash hash={root} what={`root of ${name}`} />),
-  },
   { name: 'Messages', class: 'number', cell: ({ messages }) => (messages === null ? '–' : count(messages)) },
 ];
 const last: readonly Column<ClusterNode>[] = [
@@ -36,6 +47,12 @@ const last: readonly Column<ClusterNode>[] = [
     cell: ({ reachable, version, commit }) => (reachable ? <Release version={version} commit={commit} /> : '–'),
   },
 ];
+
+function FreeDisk({ usage }: { readonly usage: NodeUsage | undefined }) {
+  const { diskFreeBytes: free = null, diskBytes: total = null } = usage ?? {};
+  if (free === null || total === null || free >= total * lowDiskShare) return <>{orDash(free, bytes)}</>;
+  return <Badge tone="unreachable" words={`only ${bytes(free)}`} />;
+}
 
 /** Shows the most serious problem of a node, or its state. */
 export function NodeState({ node }: { readonly node: ClusterNode }) {

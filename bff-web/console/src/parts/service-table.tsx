@@ -1,5 +1,5 @@
 import type { Service } from '../api/figures.ts';
-import { dateAndTime, duration } from '../format.ts';
+import { count, dateAndTime, duration, orDash } from '../format.ts';
 import { type Column, DataTable } from './data-table.tsx';
 import { Badge } from './node-table.tsx';
 import { Release } from './release.tsx';
@@ -25,6 +25,8 @@ const columns: readonly Column<Service>[] = [
       <Badge tone={available ? 'equal' : 'unreachable'} words={available ? 'available' : 'unavailable'} />
     ),
   },
+  { name: 'Connections', class: 'number', cell: ({ connections }) => orDash(connections, count) },
+  { name: 'Subscribers', class: 'number', cell: ({ subscribers }) => orDash(subscribers, count) },
   {
     name: 'Version',
     cell: ({ available, version, commit }) => (available ? <Release version={version} commit={commit} /> : '–'),

@@ -2,6 +2,7 @@ import { documents } from '@grapevine/client/documents.ts';
 import { useState } from 'preact/hooks';
 import type { Fork, ForkSide, OriginComparison } from '../api/comparison.ts';
 import { messageAnswerSchema } from '../api/messages.ts';
+import { useMay } from '../api/permissions.ts';
 import { useQuery } from '../api/use-query.ts';
 import { count, dateAndTime, printable } from '../format.ts';
 import { Problem } from '../parts/problem.tsx';
@@ -94,6 +95,7 @@ interface SideProps {
 }
 
 function Side({ node, other, id, size, side, onKeep }: SideProps) {
+  const may = useMay();
   return (
     <div class="side">
       <h3>{node}</h3>
@@ -120,9 +122,11 @@ function Side({ node, other, id, size, side, onKeep }: SideProps) {
           </>
         )}
       </dl>
-      <button type="button" onClick={onKeep}>
-        Keep this history, set that of {other} aside…
-      </button>
+      {may('cluster:admin') && (
+        <button type="button" onClick={onKeep}>
+          Keep this history, set that of {other} aside…
+        </button>
+      )}
     </div>
   );
 }

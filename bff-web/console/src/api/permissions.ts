@@ -1,0 +1,37 @@
+import { type GrantedScope, isGrantedScope, isTopicScope, type Scope } from '@grapevine/shared/identity/scopes.ts';
+import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
+import { createContext } from 'preact';
+import { useContext, useEffect } from 'preact/hooks';
+import { z } from 'zod';
+import { useQuery } from './use-query.ts';
+import type { Connection } from './use-subscription.ts';
+
+const scopesSchema = z.object({
+  cluster: z.object({ callerScopes: z.array(z.string()).transform((all) => all.filter(isGrantedScope)) }),
+});
+
+/** The scopes of the operator's token; none until they are known. */
+export const Scopes = createContext<readonly GrantedScope[]>([]);
+
+/** Reads the scopes of the operator's token. A failed request is repeated when the connection is restored. */
+export function useOwnScopes(connection: Connection): readonly GrantedScope[] {
+  const { data, problem, again } = useQuery(scopesSchema, 'query Scopes { cluster { callerScopes } }');
+  const isDue = problem?.retryable === true && connection === 'live';
+  useEffect(() => {
+    if (isDue) again();
+  }, [isDue]);
+  return data?.cluster.callerScopes ?? [];
+}
+
+/** Whether the operator has a scope: for the topic or group `name`, or without it, for any. */
+export type May = (scope: Scope, name?: string) => boolean;
+
+/** Pages use it to leave out what would be refused. */
+export function useMay(): May {
+  const scopes = useContext(Scopes);
+  return (scope, name) => {
+    if (!isTopicScope(scope)) return scopes.includes(scope);
+    const access = topicAccess({ scopes }, scope);
+    return name === undefined ? access.ranges.length > 0 : access.allows(name);
+  };
+}

@@ -1,0 +1,125 @@
+import { documents } from '@grapevine/client/documents.ts';
+import { useState } from 'preact/hooks';
+import { ask } from '../api/graphql.ts';
+import { type Message, messageAnswerSchema } from '../api/messages.ts';
+import { useMay } from '../api/permissions.ts';
+import { cancelSchema, type JobStatus, jobSchema } from '../api/queues.ts';
+import { usePolledQuery } from '../api/use-polled-query.ts';
+import { useQuery } from '../api/use-query.ts';
+import { count, dateAndTime, orDash, printable } from '../format.ts';
+import { Body } from '../parts/body.tsx';
+import { ConfirmedAction } from '../parts/confirmed-action.tsx';
+import { DeadJob } from '../parts/dead-job.tsx';
+import { Facts } from '../parts/facts.tsx';
+import { Badge } from '../parts/node-table.tsx';
+import { Outcome } from '../parts/outcome.tsx';
+import { Problem } from '../parts/problem.tsx';
+import { ShortHash } from '../parts/short-hash.tsx';
+import { WaitingReason } from '../parts/waiting-reason.tsx';
+import { links } from '../route.ts';
+
+interface JobPageProps {
+  readonly group: string;
+  readonly id: string;
+}
+
+/** Other states are grey. */
+const tones: Readonly<Record<string, string>> = { running: 'behind', done: 'equal', dead: 'forked' };
+
+/** Shows one job with its body, state, progress and result. Operators can cancel it, or redrive or discard it if it is dead. */
+export function JobPage({ group, id }: JobPageProps) {
+  const may = useMay();
+  const { data, problem, again } = usePolledQuery(jobSchema, documents.job, { group, id });
+  const stored = useQuery(messageAnswerSchema, documents.placedMessage, { id });
+  const [outcome, setOutcome] = useState('');
+  const job = data?.job;
+  const message = stored.data?.message ?? undefined;
+  const cancel = async (): Promise<void> => {
+    const { state } = (await ask(cancelSchema, documents.cancelJob, { group, id })).cancelJob;
+    setOutcome(state === 'cancelled' ? 'The job is cancelled.' : `The job had ended already: it is ${state}.`);
+  };
+  const texts = { Body: message?.body, Reason: job?.reason, Progress: job?.progress, Result: job?.result };
+  return (
+    <>
+      <section class="card" aria-labelledby="job-title">
+        <h1 id="job-title">
+          Job <ShortHash hash={id} what="id" digits={16} />{' '}
+          {job !== undefined && <Badge tone={tones[job.state] ?? 'waiting'} words={job.state} />}
+        </h1>
+        <Problem problem={problem ?? (job?.state === 'erased' ? undefined : stored.problem)} />
+        <Outcome text={outcome} />
+        {job === undefined && problem === undefined && <p class="note">Loading…</p>}
+        {job !== undefined && <Facts facts={factsOf(group, job, message)} />}
+        {(job?.state === 'waiting' || job?.state === 'running') && may('queues:work', group) && (
+          <div class="actions">
+            <ConfirmedAction
+              label="Cancel job…"
+              title="Cancel this job?"
+              action="Cancel job"
+              busy="Cancelling…"
+              isDangerous
+              run={cancel}
+              onDone={again}
+            >
+              <p>
+                If it waits, it never runs. If it runs, its worker is told to stop. Other groups still get the message.
+              </p>
+            </ConfirmedAction>
+          </div>
+        )}
+      </section>
+      {job?.state === 'dead' && (
+        <section class="card" aria-labelledby="letter-title">
+          <h2 id="letter-title">Dead letter</h2>
+          <DeadJob group={group} id={id} />
+        </section>
+      )}
+      {Object.entries(texts).map(
+        ([title, text]) =>
+          text != null && (
+            <section key={title} class="card" aria-label={title}>
+              <h2>{title}</h2>
+              <Body text={text} />
+            </section>
+          ),
+      )}
+    </>
+  );
+}
+
+function factsOf(group: string, { attempts, why, until }: JobStatus, message: Message | undefined) {
+  const waiting = why === null ? '–' : <WaitingReason group={group} why={why} until={until} behind={null} />;
+  const ofJob = [
+    [
+      'Group',
+      <a key="group" class="stranger" href={links.queue(group)}>
+        {printable(group)}
+      </a>,
+    ],
+    ['Waits for', waiting],
+    ['Failed attempts', count(attempts)],
+  ] as const;
+  if (message === undefined) return ofJob;
+  return [
+    ...ofJob,
+    ['Published', dateAndTime(message.createdAt)],
+    [
+      'Author',
+      <span key="author" class="stranger">
+        {printable(message.author)}
+      </span>,
+    ],
+    [
+      'Key',
+      <span key="key" class="stranger">
+        {orDash(message.key, printable)}
+      </span>,
+    ],
+    [
+      'Message',
+      <a key="message" href={links.message(message.id)}>
+        Headers and proof
+      </a>,
+    ],
+  ] as const;
+}

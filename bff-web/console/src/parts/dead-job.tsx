@@ -1,0 +1,74 @@
+import { documents } from '@grapevine/client/documents.ts';
+import { deadLetterHeaders, deadLetterTopic } from '@grapevine/shared/contracts/queue-headers.ts';
+import { useEffect, useState } from 'preact/hooks';
+import { type Message, pageSchema } from '../api/messages.ts';
+import { jobSchema } from '../api/queues.ts';
+import { usePolledQuery } from '../api/use-polled-query.ts';
+import { useQuery } from '../api/use-query.ts';
+import { links } from '../route.ts';
+import { LetterActions } from './letter-actions.tsx';
+import { Outcome } from './outcome.tsx';
+import { Problem } from './problem.tsx';
+
+interface DeadJobProps {
+  readonly group: string;
+  /** Id of the job that failed for good. */
+  readonly id: string;
+}
+
+/** Pages to search for a dead letter, each of about 500. Older letters are found in the list of their queue. */
+const maxPages = 20;
+
+/** Finds the dead letter of a job, and shows what can be done with it. */
+export function DeadJob({ group, id }: DeadJobProps) {
+  const [cursors, setCursors] = useState<readonly string[]>([]);
+  const filter = { headers: { [deadLetterHeaders.id]: id } };
+  const search = { topic: deadLetterTopic(group), filter, last: 1, before: cursors.at(-1) };
+  const { data, problem } = useQuery(pageSchema, documents.filteredPage, search);
+  const letter = data?.messages.edges[0]?.node;
+  const next = letter === undefined && cursors.length < maxPages ? data?.messages.pageInfo.next : undefined;
+  useEffect(() => {
+    if (next !== undefined) setCursors([...cursors, next]);
+  }, [next]);
+  if (letter !== undefined) return <Letter group={group} id={id} letter={letter} />;
+  if (data === undefined || next !== undefined) return <Problem problem={problem} />;
+  return (
+    <p class="note">
+      Its dead letter is not among the newest ones. <a href={links.queue(group)}>The queue</a> lists all of them.
+    </p>
+  );
+}
+
+function Letter({ group, id, letter }: DeadJobProps & { readonly letter: Message }) {
+  // A dead letter is a job of the group that has the name of its topic, until it is redriven or discarded.
+  const { data, problem, again } = usePolledQuery(jobSchema, documents.job, { group: letter.topic, id: letter.id });
+  const [outcome, setOutcome] = useState('');
+  const isOpen = data?.job.state === 'waiting' || data?.job.state === 'running';
+  const show = (text: string): void => {
+    setOutcome(text);
+    again();
+  };
+  return (
+    <>
+      <Problem problem={problem} />
+      <Outcome text={outcome} />
+      {data !== undefined && (
+        <p>
+          Its <a href={links.message(letter.id)}>dead letter</a>{' '}
+          {isOpen ? 'waits for an operator.' : 'was redriven or discarded.'}
+        </p>
+      )}
+      {isOpen && (
+        <div class="actions">
+          <LetterActions
+            group={group}
+            id={letter.id}
+            jobId={id}
+            topic={letter.headers?.[deadLetterHeaders.topic] ?? group}
+            onDone={show}
+          />
+        </div>
+      )}
+    </>
+  );
+}

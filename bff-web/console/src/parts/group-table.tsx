@@ -1,0 +1,52 @@
+import { type GroupState, stateOf } from '../api/group-state.ts';
+import type { QueueGroup } from '../api/queues.ts';
+import { count, duration, orDash, printable } from '../format.ts';
+import { links } from '../route.ts';
+import { type Column, DataTable } from './data-table.tsx';
+import { Badge } from './node-table.tsx';
+
+/** Lists groups with their state, their backlog and their workers. */
+export function GroupTable({ groups }: { readonly groups: readonly QueueGroup[] }) {
+  return <DataTable caption="Groups" columns={columns} rows={groups} keyOf={({ name }) => name} />;
+}
+
+const columns: readonly Column<QueueGroup>[] = [
+  {
+    name: 'Group',
+    cell: ({ name }) => (
+      <a class="stranger" href={links.queue(name)}>
+        {printable(name)}
+      </a>
+    ),
+  },
+  { name: 'State', cell: (group) => <GroupBadge group={group} /> },
+  { name: 'Unsettled', class: 'number', cell: ({ depth }) => count(depth) },
+  {
+    name: 'Oldest',
+    class: 'number',
+    cell: ({ oldestAt }) => (oldestAt === null ? '–' : duration(Date.now() - Date.parse(oldestAt))),
+  },
+  { name: 'In flight', class: 'number', cell: ({ inFlight }) => orDash(inFlight, count) },
+  { name: 'Idle workers', class: 'number', cell: ({ activity }) => orDash(activity?.waitingWorkers, count) },
+  { name: 'Done per minute', class: 'number', cell: ({ activity }) => orDash(activity?.doneLastMinute, count) },
+  { name: 'Retrying', class: 'number', cell: ({ retrying }) => count(retrying) },
+  {
+    name: 'Dead letters',
+    class: 'number',
+    cell: ({ deadLetters }) => (deadLetters === 0 ? '0' : <strong data-tone="forked">{count(deadLetters)}</strong>),
+  },
+];
+
+const tones: Readonly<Record<GroupState, string>> = {
+  'not delivered': 'forked',
+  'no worker': 'unreachable',
+  paused: 'unreachable',
+  unknown: 'waiting',
+  idle: 'waiting',
+  active: 'equal',
+};
+
+export function GroupBadge({ group }: { readonly group: QueueGroup }) {
+  const state = stateOf(group);
+  return <Badge tone={tones[state]} words={state} />;
+}
