@@ -5,6 +5,7 @@ import { root } from './runner/test-files.ts';
 import { checkCircles } from './tidy/circles.ts';
 import { checkDeadFiles, checkFileNames } from './tidy/files.ts';
 import { checkBrowserCode, checkCores, checkLayering, checkProcessUse } from './tidy/layering.ts';
+import { checkLinks } from './tidy/links.ts';
 import { checkDependencies, checkVersions } from './tidy/packages.ts';
 import { makeSourceTree, readSourceTree, type SourceTree } from './tidy/source-tree.ts';
 import { checkText } from './tidy/text.ts';
@@ -108,6 +109,15 @@ const rules: readonly {
       'e.json': '"https://registry.example.org/x.tgz"',
     },
     found: [/^a\.ts:1/, /^b\.ts:1/, /^c\.md:1/, /^d\.md:1/, /^e\.json:1/],
+  },
+  {
+    name: 'links lead to files and headings',
+    check: (tree) => checkLinks(tree, root),
+    broken: {
+      'docs/a.md': '# A `b`, c\n[good](#a-b-c) [good](../LICENSE) [good](https://example.org) [bad](gone.md) [bad](#d)',
+      'cli/src/e.ts': "const hints = ['See docs/a.md#a-b-c.', 'See docs/a.md#f.'];",
+    },
+    found: [/^docs\/a\.md: docs\/gone\.md does not exist/, /^docs\/a\.md: .* #d;/, /^cli\/src\/e\.ts: .* #f;/],
   },
   {
     name: 'versions are exact',
