@@ -20,10 +20,15 @@ const outsider = {
 
 let mobile: MobileUnderTest;
 let id: string;
+/** The node that accepted the message. */
+let node: string;
 before(async () => {
   mobile = await startMobile(2);
   const { topic, ...message } = secret;
-  ({ id } = await mobile.publish(topic, message.body, message));
+  const published = await mobile.publish(topic, message.body, message);
+  id = published.id;
+  const { items: nodes } = await (await mobile.call('/audit/nodes')).json();
+  node = nodes.find(({ origin }) => origin === published.origin).name;
   const schema = post({ title: secret.headers.code });
   const segment = encodeURIComponent(topic);
   assert.equal((await mobile.call(`/schemas/${segment}`, { ...schema, method: 'PUT' })).status, 200);
@@ -78,6 +83,7 @@ test('no read returns anything of a topic that the caller may not read', async (
     '/queues',
     '/queues/{group}',
     '/queues/{group}/jobs/{id}',
+    '/audit/nodes/{node}/heads',
   ];
   assert.deepEqual(new Set(found), new Set(expected), 'other callers find the message through these operations');
 });
@@ -176,7 +182,7 @@ test('a hundred patterns fit into the headers, together with a long consistency 
 
 function urlOf(path, values) {
   return path.replaceAll(/\{(\w+)\}/g, (_, name) => {
-    const all = { node: 'node-1', origin: '0'.repeat(32), ...values };
+    const all = { node, origin: '0'.repeat(32), ...values };
     assert.ok(name in all, `add a value for the parameter ${name} of ${path}`);
     return encodeURIComponent(all[name]);
   });

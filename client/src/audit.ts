@@ -21,7 +21,7 @@ export interface LogHead {
 
 /**
  * Heads and proofs as single nodes have them, unverified. `auditLogs` of `grapevine/verifier` takes this object and verifies them. Needs the
- * scope `cluster:audit` or `cluster:read`.
+ * scope `cluster:audit` or `cluster:admin`.
  */
 export class Audit {
   readonly #api: Api;

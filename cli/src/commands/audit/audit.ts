@@ -44,7 +44,7 @@ export function addAudit(program: Command, context: Context, setExitCode: SetExi
     .addHelpText(
       'after',
       `
-The proofs are checked on this machine. Needs a token with the scope cluster:audit or cluster:read.
+The proofs are checked on this machine. Needs a token with the scope cluster:audit or cluster:admin.
 Exit codes: 0 passed · 1 failed: history was rewritten, forked or lost · 2 a node is down · 3 a node is behind
 With --evidence: 0 the file proves a fork · 1 it does not
 Examples:

@@ -286,7 +286,7 @@ export const GetCheckpointResponseSchema: GenMessage<GetCheckpointResponse> = /*
   messageDesc(file_grapevine_v1_audit, 9);
 
 /**
- * Signed heads of logs, and proofs between them. Requires the scope `cluster:audit` or `cluster:read`. Hashes, keys and signatures are in hex.
+ * Signed heads of logs, and proofs between them. Requires the scope `cluster:audit` or `cluster:admin`. Hashes, keys and signatures are in hex.
  *
  * @generated from service grapevine.v1.Audit
  */
