@@ -31,6 +31,13 @@ test('only jobs that ask for a result get one, unless their group asks or they d
   assert.equal(read(node, 3), 'done 4');
 });
 
+test('reading a job does not start a group, which would keep retention from erasing its topic', () => {
+  const node = new SingleNode();
+  node.publish({}, { onlyGroup: 'other' });
+  assert.equal(read(node, 0), 'open no-worker');
+  assert.deepEqual(node.queues.groups(), []);
+});
+
 test('a result comes before its settlement in the log', () => {
   const node = new SingleNode();
   node.publish({ keepsResult: true });

@@ -397,14 +397,15 @@ export class Queues {
       return;
     }
     this.#withQueue({ ticket, group }, (queue, tenure) => {
-      const { state } = queue;
-      queue.load(now);
+      const { state, exists } = queue;
+      // Loading settles the messages for other groups. That record would start this one, and retention would then wait for it.
+      if (exists) queue.load(now);
       const ports: JobStatePorts = {
         state,
         results: this.#ports.results,
         epoch: tenure.claim.epoch,
         nextToken: () => this.#nextToken(tenure),
-        explain: (job, then) => queue.explain(job, then),
+        explain: (job, then) => (exists ? queue.explain(job, then) : { kind: 'no-worker' }),
         write: (records) => this.#writeGroup(tenure, state, records, [], () => {}),
       };
       tenure.jobs.read(ports, jobs, now, (states) => {
