@@ -47,15 +47,15 @@ function work(t, group, handle, options = {}) {
 test('an end user adds a job, sees it wait and run, and gets its result', async (t) => {
   const group = newGroup();
   const job = await ada.queue(group).add({ month: 11 });
-  const wasSeen = Promise.withResolvers();
+  let wasSeen = false;
   const seen = [];
   for await (const { state, why, progress } of job.updates()) {
     seen.push(`${state} ${why ?? progress}`);
-    if (progress === 0.5) wasSeen.resolve();
+    wasSeen ||= progress === 0.5;
     if (state !== 'waiting') continue;
     work(t, group, async (running) => {
-      await running.progress(0.5);
-      await wasSeen.promise;
+      // A report that takes too long is not retried.
+      await until('the author has seen the progress', () => running.progress(0.5).then(() => wasSeen));
       return { pages: running.body.month + 1 };
     });
   }
@@ -69,7 +69,7 @@ test('results are kept for jobs and groups that ask for them', async (t) => {
   const group = newGroup();
   const queue = operator.queue(group);
   work(t, group, ({ body }) => (body === 'plain' ? 1n : JSON.parse(body).value));
-  const published = async (body) => queue.job((await operator.publish(group, body)).id).result();
+  const published = async (body) => queue.job((await operator.publish(group, body, { acks: 3 })).id).result();
   assert.equal(await published('plain'), undefined);
   assert.equal(await (await queue.add('{"value": null}')).result(), null);
   assert.equal(await (await queue.add('{}')).result(), undefined);
