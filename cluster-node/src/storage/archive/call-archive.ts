@@ -13,11 +13,12 @@ export const callMs = 8_000;
 export async function callArchive<Result>(
   closed: AbortSignal,
   run: (signal: AbortSignal) => Promise<Result>,
+  limitMs = callMs,
 ): Promise<Result> {
-  const signal = AbortSignal.any([AbortSignal.timeout(callMs), closed]);
+  const signal = AbortSignal.any([AbortSignal.timeout(limitMs), closed]);
   const { promise: late, reject } = Promise.withResolvers<never>();
   const onAbort = (): void => {
-    reject(new Error(closed.aborted ? 'this node is stopping' : `no response within ${callMs / 1_000} s`));
+    reject(new Error(closed.aborted ? 'this node is stopping' : `no response within ${limitMs / 1_000} s`));
   };
   if (signal.aborted) onAbort();
   signal.addEventListener('abort', onAbort, { once: true });

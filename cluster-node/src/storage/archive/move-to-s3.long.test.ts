@@ -3,7 +3,7 @@ import { after, test } from 'node:test';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { NatsServer } from '@grapevine/test/fixtures/nats-server.ts';
 import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
-import { S3Server } from '@grapevine/test/fixtures/s3-server.ts';
+import { patientTimes, S3Server } from '@grapevine/test/fixtures/s3-server.ts';
 import { encodeFrames } from '../../replication/wire/segment-frames.ts';
 import { moveToS3 } from './move-to-s3.ts';
 import { NatsArchive } from './nats-archive.ts';
@@ -25,9 +25,9 @@ const closing = (opened) => resources.adopt(opened, () => opened.close());
 async function open(bucket, names) {
   const options = { endpoint: s3.endpoint, bucket: 'test', prefix: `${bucket}/`, allowVersioning: false };
   const source = closing(new NatsArchive({ servers: [nats.address], bucket, replicas: 1, client: 'test' }));
-  const target = closing(new S3Bucket(options));
+  const target = closing(new S3Bucket(options, patientTimes));
   for (const name of names) await source.put(name, first, undefined);
-  const moved = closing(new S3Archive(options, 'test', new ManualClock()));
+  const moved = closing(new S3Archive(options, 'test', new ManualClock(), patientTimes));
   return {
     source,
     target,

@@ -5,7 +5,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import type { MoveReport } from '@grapevine/shared/contracts/archive-move.ts';
 import { archiveFailure, isArchiveFailure } from './archive-failure.ts';
-import { callArchive } from './call-archive.ts';
 import type { NatsArchive } from './nats-archive.ts';
 import { readable } from './objects.ts';
 import { noBytes, type S3Bucket } from './s3-bucket.ts';
@@ -67,7 +66,7 @@ async function copyWithRetries(move: Move, name: string): Promise<'copied' | 'un
 async function copy({ source, target, isQuick }: Move, name: string): Promise<'copied' | 'unchanged'> {
   const version = await source.versionOf(name);
   const current = version ?? 'deleted';
-  const present = await callArchive(never, (signal) => target.describe(name, signal));
+  const present = await target.call(never, (signal) => target.describe(name, signal));
   if (present !== undefined && present.label === undefined) {
     throw new Error(
       'A node has written it in S3, so it stays as it is. Nodes must keep archive.servers until the move is complete.',
@@ -80,14 +79,14 @@ async function copy({ source, target, isQuick }: Move, name: string): Promise<'c
   if (found !== undefined && readable(name, found).size === 0) throw new Error('It is damaged in NATS.');
   const bytes = found?.bytes ?? noBytes;
   const isCopied = async (): Promise<boolean> => {
-    const stored = await callArchive(never, (signal) => target.read(name, signal));
+    const stored = await target.call(never, (signal) => target.read(name, signal));
     return stored !== undefined && Buffer.compare(stored.bytes, bytes) === 0;
   };
   if (present !== undefined && (await isCopied())) return 'unchanged';
 
   // If this run fails before it has verified the copy, the next quick one must not accept it.
   const label = isQuick ? 'unverified' : current;
-  await callArchive(never, (signal) => target.write(name, { bytes, replaces: present?.version, label }, signal));
+  await target.call(never, (signal) => target.write(name, { bytes, replaces: present?.version, label }, signal));
   if (await isCopied()) return 'copied';
   throw archiveFailure('S3 returns other bytes than were written');
 }

@@ -6,12 +6,13 @@ import { PutBucketVersioningCommand } from '@aws-sdk/client-s3';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
 import { Relay } from '@grapevine/test/fixtures/relay.ts';
-import { S3Server } from '@grapevine/test/fixtures/s3-server.ts';
+import { patientTimes, S3Server } from '@grapevine/test/fixtures/s3-server.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { maxObjectBytes } from './archive.ts';
 import { archiveContract } from './archive-contract.fixture.ts';
 import { describeFaults, nodeWithOneBlock } from './interrupted-writes.fixture.ts';
 import { S3Archive } from './s3-archive.ts';
+import { defaultS3Times } from './s3-bucket.ts';
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
@@ -22,10 +23,10 @@ const one = Uint8Array.of(1);
 let prefixes = 0;
 
 /** Opens an archive of its own, which has run for `ageMs`. */
-function open(options = {}, ageMs = quarterHourMs) {
+function open(options = {}, ageMs = quarterHourMs, times = patientTimes) {
   const clock = new ManualClock();
   const defaults = { endpoint: server.endpoint, bucket: 'test', prefix: `p${prefixes++}/`, allowVersioning: false };
-  const archive = new S3Archive({ ...defaults, ...options }, 'test', clock);
+  const archive = new S3Archive({ ...defaults, ...options }, 'test', clock, times);
   clock.advance(ageMs);
   return resources.adopt(archive, () => archive.close());
 }
@@ -56,7 +57,7 @@ describeFaults(
   async () => {
     const prefix = `p${prefixes++}/`;
     const relay = await Relay.start(server.endpoint);
-    const archive = open({ endpoint: `http://${relay.address}`, prefix });
+    const archive = open({ endpoint: `http://${relay.address}`, prefix }, quarterHourMs, defaultS3Times);
     const contents = async () =>
       (await Array.fromAsync(server.objects(prefix)))
         .filter(({ key }) => !key.includes('/checks/'))
@@ -127,7 +128,8 @@ describe('the check', () => {
   });
 
   test('refuses a bucket with versioning, also one that gets it later, unless that is allowed', async () => {
-    const options = { bucket: await server.createBucket('versioned'), prefix: '' };
+    const bucket = await until('S3 has another bucket', () => server.createBucket('versioned'), patientTimes.callMs);
+    const options = { bucket, prefix: '' };
     const running = open(options);
     await running.put('a', one, undefined);
     const VersioningConfiguration = { Status: 'Enabled' };
@@ -178,7 +180,7 @@ describe('a read fails', () => {
         isClosed = true;
       });
     });
-    await assertFails(open({ endpoint }), /no response within 8 s/);
+    await assertFails(open({ endpoint }, quarterHourMs, defaultS3Times), /no response within 8 s/);
     await until(() => isClosed);
   });
 });

@@ -1,8 +1,7 @@
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Archive, Orphan, StoredObject } from './archive.ts';
 import { isArchiveFailure } from './archive-failure.ts';
-import { callArchive } from './call-archive.ts';
-import { noBytes, S3Bucket, type S3Options, type Write } from './s3-bucket.ts';
+import { defaultS3Times, noBytes, S3Bucket, type S3Options, type Write } from './s3-bucket.ts';
 import { checkBucket } from './s3-check.ts';
 
 /** How long S3 accepts a signed request, in milliseconds. */
@@ -21,8 +20,8 @@ export class S3Archive implements Archive {
   readonly #earlierWritesEndMs: number;
 
   /** `client` tells the checks of different processes apart. */
-  constructor(options: S3Options, client: string, clock: Clock) {
-    this.#bucket = new S3Bucket(options);
+  constructor(options: S3Options, client: string, clock: Clock, times = defaultS3Times) {
+    this.#bucket = new S3Bucket(options, times);
     this.#client = client;
     this.#clock = clock;
     this.#earlierWritesEndMs = clock.monotonicMs() + signatureMs;
@@ -45,7 +44,7 @@ export class S3Archive implements Archive {
   }
 
   async get(name: string): Promise<StoredObject | undefined> {
-    const found = await callArchive(this.#closed.signal, (signal) => this.#bucket.read(name, signal));
+    const found = await this.#bucket.call(this.#closed.signal, (signal) => this.#bucket.read(name, signal));
     return found?.bytes.length === 0 ? undefined : found;
   }
 
@@ -74,7 +73,7 @@ export class S3Archive implements Archive {
 
   async #change(run: (signal: AbortSignal) => Promise<void>): Promise<void> {
     await this.#requireChecked();
-    await callArchive(this.#closed.signal, run);
+    await this.#bucket.call(this.#closed.signal, run);
   }
 
   /** Returns false if the object has another version. */

@@ -15,6 +15,7 @@ import {
 } from '@aws-sdk/client-s3';
 import type { ArchiveConfig } from '@grapevine/shared/config/schema.ts';
 import { maxObjectBytes, type StoredObject } from './archive.ts';
+import { callArchive, callMs } from './call-archive.ts';
 
 export type S3Options = NonNullable<ArchiveConfig['s3']>;
 
@@ -36,27 +37,41 @@ export interface Written {
 export const noBytes = new Uint8Array(0);
 const nonceBytes = 16;
 const labelKey = 'grapevine-label';
-/** Time after which a silent connection is given up, in milliseconds. It leaves a call enough time for another attempt. */
-const silenceMs = 3_000;
+
+/** In milliseconds. */
+export interface S3Times {
+  /** The limit for all requests of one call. */
+  readonly callMs: number;
+  /** Time after which a silent connection is given up. It leaves a call enough time for another attempt. */
+  readonly silenceMs: number;
+}
+export const defaultS3Times: S3Times = { callMs, silenceMs: 3_000 };
 
 /** Requests to one bucket. The library repeats each up to twice, and stops when `signal` is aborted. */
 export class S3Bucket {
   readonly options: S3Options;
   readonly #client: S3Client;
+  readonly #callMs: number;
 
-  constructor(options: S3Options) {
+  constructor(options: S3Options, times = defaultS3Times) {
     const { endpoint, region } = options;
     this.options = options;
+    this.#callMs = times.callMs;
     this.#client = new S3Client({
       ...(endpoint === undefined ? {} : { endpoint, forcePathStyle: true, region: 'us-east-1' }),
       ...(region === undefined ? {} : { region }),
-      requestHandler: { connectionTimeout: silenceMs, socketTimeout: silenceMs },
+      requestHandler: { connectionTimeout: times.silenceMs, socketTimeout: times.silenceMs },
       // The signature covers what is written, and nodes verify what they read. Not all servers accept further checksums.
       requestChecksumCalculation: 'WHEN_REQUIRED',
       responseChecksumValidation: 'WHEN_REQUIRED',
       // It would open a new connection for each large object.
       expectContinueHeader: false,
     });
+  }
+
+  /** Runs requests to this bucket like `callArchive`. */
+  call<Result>(closed: AbortSignal, run: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
+    return callArchive(closed, run, this.#callMs);
   }
 
   /** Returns an object or a tombstone; undefined if the key does not exist. */

@@ -1,6 +1,5 @@
 import { S3ServiceException } from '@aws-sdk/client-s3';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { callArchive } from './call-archive.ts';
 import { noBytes, type S3Bucket } from './s3-bucket.ts';
 
 const withoutConditions =
@@ -13,7 +12,7 @@ const versioned =
  * bucket cannot hold an archive, and with `ARCHIVE_UNAVAILABLE` if that is not known.
  */
 export async function checkBucket(bucket: S3Bucket, client: string, closed: AbortSignal): Promise<void> {
-  const problem = await callArchive(closed, (signal) =>
+  const problem = await bucket.call(closed, (signal) =>
     problemOf(bucket, `checks/${client}`, signal).catch((error: unknown) => {
       if (error instanceof S3ServiceException && error.$metadata.httpStatusCode === 501) return withoutConditions;
       throw error;
