@@ -11,6 +11,7 @@ const modules = [
     source: 'client/src/connect.ts',
     purpose: 'Publishes, reads and subscribes, and works on queues; in browsers, Node and React Native.',
   },
+  { name: 'grapevine/react', source: 'client/src/react/hooks.ts', purpose: 'Hooks for the client.' },
   {
     name: 'grapevine/server',
     source: 'bin/package/server.ts',
@@ -25,7 +26,7 @@ const modules = [
 
 const introduction = `# Library
 
-Everything that the package exports. [Clients](../clients.md) shows how to use it.
+Everything that the package exports.
 
 \`node test/docs/main.ts\` generates this page from the declarations and their comments.`;
 

@@ -11,5 +11,6 @@ test('the git address installs the same package, which also runs in one process'
   await using project = await new HostMachine(cache.path).install(`git+file://${root}`);
   const manifest = JSON.parse(await readFile(join(project.path, 'node_modules/grapevine/package.json'), 'utf8'));
   assert.equal(manifest.name, 'grapevine');
-  assert.deepEqual(await project.publishAndRead('--single'), { body: { crates: 4 }, valid: true });
+  await using cluster = await project.up('--single');
+  assert.deepEqual(await project.publishAndRead(cluster), { body: { crates: 4 }, valid: true });
 });

@@ -1,40 +1,37 @@
 /** Installs the package in a project of its own, outside this repository, as users do. */
-import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
+import { type ChildProcessByStdio, execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import type { Readable } from 'node:stream';
 import { promisify } from 'node:util';
 import { freeBasePort } from '../../fixtures/free-base-port.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { freshEnvironment } from '../readme/npm-start.ts';
 
-/** The client library publishes, subscribes and reads; `up` runs meanwhile and is stopped at the end. Started without npx, which passes no signals on. */
+/** Uses the libraries: publishes, subscribes, reads and verifies. */
 const application = `
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { createInterface } from 'node:readline';
 import { connect } from 'grapevine/client';
 import { scopes } from 'grapevine/server';
 import { verifyMessageProof } from 'grapevine/verifier';
 if (scopes\`messages:read:\${'*'}\` !== 'messages:read::2A') throw new Error('grapevine/server does not encode values');
-const up = spawn('node_modules/.bin/grapevine', ['up', '--json', '--base-port', ...process.argv.slice(2)], { stdio: ['ignore', 'pipe', 'inherit'] });
-process.once('SIGTERM', () => up.kill('SIGTERM'));
-for await (const line of createInterface(up.stdout)) {
-  const event = JSON.parse(line);
-  if (event.event !== 'ready') continue;
-  const grapevine = connect({ url: event.gateway, token: event.tokens.web });
-  const live = grapevine.subscribe('orders/eu');
-  await grapevine.publish('orders/eu', { crates: 4 });
-  const { id } = (await live.next()).value;
-  await live.return();
-  const { messages } = await grapevine.messages('orders/eu');
-  const { valid } = verifyMessageProof(await grapevine.proof(id));
-  console.log(JSON.stringify({ body: messages[0]?.body, valid }));
-  break;
-}
-up.kill('SIGTERM');
-await once(up, 'exit');
+const [url, token] = process.argv.slice(2);
+const grapevine = connect({ url, token });
+const live = grapevine.subscribe('orders/eu');
+await grapevine.publish('orders/eu', { crates: 4 });
+const { id } = (await live.next()).value;
+await live.return();
+const { messages } = await grapevine.messages('orders/eu', { last: 1 });
+const { valid } = verifyMessageProof(await grapevine.proof(id));
+console.log(JSON.stringify({ body: messages[0]?.body, valid }));
 `;
+
+/** A cluster that an installed package runs. */
+export interface HostCluster extends AsyncDisposable {
+  readonly gateway: string;
+  readonly tokens: { readonly web: string; readonly operator: string };
+}
 
 /** An installation on a busy machine; a hang would hold up every test that follows. In milliseconds. */
 const longestRunMs = 480_000;
@@ -51,6 +48,15 @@ export class HostMachine {
 
   run(cwd: string, file: string, ...args: readonly string[]): Promise<{ stdout: string; stderr: string }> {
     return runFile(file, args, { timeout: longestRunMs, encoding: 'utf8', cwd, env: this.#environment });
+  }
+
+  start(cwd: string, file: string, ...args: readonly string[]): ChildProcessByStdio<null, Readable, null> {
+    return spawn(file, args, {
+      timeout: longestRunMs,
+      cwd,
+      env: this.#environment,
+      stdio: ['ignore', 'pipe', 'inherit'],
+    });
   }
 
   /** Creates a project with the package. `specifier` says where npm finds it. */
@@ -78,12 +84,24 @@ export class HostProject implements AsyncDisposable {
     return this.#machine.run(this.path, file, ...args);
   }
 
-  /** Starts a cluster with these flags of `up`, and returns what the client library read there after it had published. */
-  async publishAndRead(...flags: readonly string[]): Promise<unknown> {
+  /** Starts a cluster with these flags of `up`. It does not use npx, which passes no signals on. */
+  async up(...flags: readonly string[]): Promise<HostCluster> {
+    const args = ['up', '--json', '--base-port', `${await freeBasePort(3)}`, ...flags];
+    const child = this.#machine.start(this.path, 'node_modules/.bin/grapevine', ...args);
+    const ended = once(child, 'exit');
+    for await (const line of createInterface(child.stdout)) {
+      const { event, gateway, tokens } = JSON.parse(line);
+      if (event !== 'ready') continue;
+      child.stdout.resume();
+      return { gateway, tokens, [Symbol.asyncDispose]: async () => void (child.kill('SIGTERM') && (await ended)) };
+    }
+    throw new Error(`The cluster did not start; up ended with ${await ended}.`);
+  }
+
+  /** Returns what the project's client library read in a cluster after it had published there. */
+  async publishAndRead({ gateway, tokens }: HostCluster): Promise<unknown> {
     await writeFile(join(this.path, 'application.js'), application);
-    const { stdout, stderr } = await this.run('node', 'application.js', `${await freeBasePort(3)}`, ...flags);
-    assert.notEqual(stdout, '', `the cluster did not start: ${stderr}`);
-    return JSON.parse(stdout);
+    return JSON.parse((await this.run('node', 'application.js', gateway, tokens.web)).stdout);
   }
 
   [Symbol.asyncDispose](): PromiseLike<void> {

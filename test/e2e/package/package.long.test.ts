@@ -1,24 +1,40 @@
-/** The package works where its users put it: in a folder of their own, outside this repository. */
+/** The packages work where their users put them: in a folder of their own, outside this repository. */
 import assert from 'node:assert/strict';
-import { readdir, readFile, writeFile } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { mkdir, readdir, readFile, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
+import { connect } from '@grapevine/client/connect.ts';
+import complete from '../../../package.json' with { type: 'json' };
+import { CookieJar } from '../../fixtures/cookie-jar.ts';
+import { startOpenIdProvider } from '../../fixtures/openid-provider.ts';
+import { outboxGuide } from '../../fixtures/outbox-guide.ts';
+import { PostgresServer } from '../../fixtures/postgres-server.ts';
+import { S3Server } from '../../fixtures/s3-server.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { until } from '../../fixtures/until.ts';
 import { root } from '../../runner/test-files.ts';
-import { HostMachine } from './host-project.ts';
+import { HostMachine, type HostProject } from './host-project.ts';
 
+const node = join(root, 'node_modules/.bin/node');
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
-let machine: HostMachine;
-let tarball: string;
+let s3: S3Server;
+/** Projects with the complete package, and with the library alone. */
+let project: HostProject;
+let libraryProject: HostProject;
 
 before(async () => {
+  // First, because it sets the variables that the projects inherit.
+  s3 = resources.use(await S3Server.start());
   const { path: folder } = resources.use(await temporaryFolder());
-  machine = new HostMachine(join(folder, 'cache'));
+  const machine = new HostMachine(join(folder, 'cache'));
   await machine.run(root, 'npm', 'pack', '--pack-destination', folder);
-  const name = (await readdir(folder)).find((file) => file.endsWith('.tgz'));
-  tarball = join(folder, name ?? 'no package');
+  await machine.run(root, 'npm', 'run', 'pack:library', folder);
+  const tarball = (name: string) => join(folder, `${name}-${complete.version}.tgz`);
+  project = resources.use(await machine.install(tarball('grapevine')));
+  libraryProject = resources.use(await machine.install(`grapevine@file:${tarball('grapevine-library')}`));
 });
 
 interface Manifest {
@@ -26,14 +42,46 @@ interface Manifest {
   readonly optionalDependencies?: Readonly<Record<string, string>>;
 }
 
-test('the tarball runs a cluster, and leaves the host project alone', async () => {
-  await using project = await machine.install(tarball);
+test('the tarball runs a cluster for the libraries of both packages, and leaves the host project alone', async () => {
   const packages = join(project.path, 'node_modules');
   const before = await readdir(packages, { recursive: true });
-  assert.deepEqual(await project.publishAndRead(), { body: { crates: 4 }, valid: true });
+  {
+    await using cluster = await project.up();
+    for (const one of [project, libraryProject]) {
+      assert.deepEqual(await one.publishAndRead(cluster), { body: { crates: 4 }, valid: true });
+    }
+  }
   assert.deepEqual(await readdir(packages, { recursive: true }), before, 'nothing is written below node_modules');
   assert.ok(!before.includes(join('.bin', 'node')), "the host project keeps the machine's Node");
   assert.ok((await readdir(project.path)).includes('grapevine-data'));
+});
+
+test('the package has the code that is loaded on demand: S3, PostgreSQL, JSONata and OpenID', async () => {
+  const publicUrl = 'http://localhost:8080';
+  await using provider = await startOpenIdProvider(publicUrl);
+  await using postgres = await PostgresServer.start();
+  const database = await postgres.connect();
+  await database.query(`${outboxGuide.table} INSERT INTO outbox (body) VALUES ('{"total": 3}')`);
+  const route = { direction: 'in', topic: 'shop', postgres: { url: postgres.url() }, jsonata: { body: 'total * 100' } };
+  const config = {
+    archive: { s3: { endpoint: s3.endpoint, bucket: 'test', prefix: 'package/' } },
+    bridge: { routes: { shop: route } },
+    gateway: { auth: { issuers: { id: { issuer: provider.url, audience: 'unused' } }, signIn: provider.signIn } },
+  };
+  await writeFile(join(project.path, 'grapevine.yaml'), JSON.stringify(config));
+  await using cluster = await project.up('--nodes', '1', '--config', 'grapevine.yaml', '--data-dir', 'on-demand');
+  const grapevine = connect({ url: cluster.gateway, token: cluster.tokens.operator });
+
+  const { body } = await until('the row is published', async () => (await grapevine.messages('shop')).messages[0]);
+  assert.equal(body, 300);
+
+  const browser = new CookieJar(cluster.gateway, publicUrl);
+  await browser.signIn('ada');
+  assert.equal((await connect({ url: cluster.gateway, fetch: browser.fetch }).session.user())?.id, 'id:ada');
+
+  // The archive takes complete blocks of 256 messages.
+  await Promise.all(Array.from({ length: 256 }, () => grapevine.publish('notes', 'an archived note')));
+  await until('a block is in S3', async () => (await s3.objectsWith('package/', 'an archived note')).length > 0);
 });
 
 test("the package installs the native code of the lmdb version that it contains, without anybody's install scripts", async () => {
@@ -46,8 +94,17 @@ test("the package installs the native code of the lmdb version that it contains,
   assert.equal(dependencies, undefined, 'a dependency with an install script stops pnpm');
 });
 
-test('the libraries work in a strict TypeScript project, and the client library is small in a bundle', async () => {
-  await using project = await machine.install(tarball);
+test('the library installs nothing else, and the links and the version in its README are right', async () => {
+  const packages = join(libraryProject.path, 'node_modules');
+  assert.deepEqual((await readdir(packages)).sort(), ['.package-lock.json', 'grapevine']);
+  const readme = await readFile(join(packages, 'grapevine/README.md'), 'utf8');
+  const links = [...readme.matchAll(/\]\(([^)]+)\)/g)].map(([, link]) => link);
+  assert.ok(links.length > 0);
+  for (const link of links) assert.ok(existsSync(join(packages, 'grapevine', link)), link);
+  assert.ok(readme.includes(`grapevine-library-${complete.version}.tgz`));
+});
+
+test("the libraries of both packages, and the examples of the library's README, work in a strict TypeScript project", async () => {
   const program = `
     import { connect, GrapevineError } from 'grapevine/client';
     import { IdentityError, identityVerifier, scopes } from 'grapevine/server';
@@ -62,17 +119,34 @@ test('the libraries work in a strict TypeScript project, and the client library 
     export const subjectOf = async (request: Request): Promise<string> => (await identify(request)).subject;
     export const statusOf = (error: unknown): number => (error instanceof IdentityError ? error.status : 500);
     export const scope: string = scopes\`messages:read:rooms/\${['a', 7]}\`;`;
-  await writeFile(join(project.path, 'application.ts'), program);
-  const node = join(root, 'node_modules/.bin/node');
+  const readme = await readFile(join(root, 'bin/package/library-readme.md'), 'utf8');
+  const examples = [...readme.matchAll(/```(tsx?)\n(.*?)```/gs)].map(([, type, text]) => [
+    `readme-${type}.${type}`,
+    text,
+  ]);
+  assert.equal(examples.length, 2);
+  const files = { 'application.ts': program, ...Object.fromEntries(examples) };
   const compiler = join(root, 'node_modules/typescript/bin/tsc');
   const options = ['--strict', '--skipLibCheck', 'false', '--noEmit', '--target', 'es2022', '--lib', 'es2022,dom'];
-  for (const modules of [['nodenext'], ['esnext', '--moduleResolution', 'bundler']]) {
-    await project.run(node, compiler, ...options, '--module', ...modules, 'application.ts');
+  for (const one of [project, libraryProject]) {
+    await mkdir(join(one.path, 'node_modules/@types'));
+    for (const name of ['react', '@types/react']) {
+      await symlink(join(root, 'node_modules', name), join(one.path, 'node_modules', name));
+    }
+    for (const [name, text] of Object.entries(files)) await writeFile(join(one.path, name), text);
+    for (const modules of [['nodenext'], ['esnext', '--moduleResolution', 'bundler']]) {
+      await one.run(node, compiler, ...options, '--jsx', 'react-jsx', '--module', ...modules, ...Object.keys(files));
+    }
+    await one.run('node', '--input-type=module', '--eval', "import { useMessages } from 'grapevine/react';");
   }
+});
+
+test('the client library is small in a bundle', async (t) => {
   await writeFile(join(project.path, 'page.js'), "import { connect } from 'grapevine/client';\nconnect(settings);");
   const bundler = join(root, 'node_modules/rolldown/bin/cli.mjs');
   await project.run(node, bundler, 'page.js', '--platform', 'browser', '--minify', '--file', 'bundle.js');
   const { length } = gzipSync(await readFile(join(project.path, 'bundle.js')));
+  t.diagnostic(`${length} bytes compressed`);
   assert.ok(length > 1_000 && length < 15_000, `${length} bytes compressed`);
   // Servers such as that of docs/examples/web send the file that Node resolves to browsers.
   const forNode = await readFile(join(project.path, 'node_modules/grapevine/dist/client-for-node.js'), 'utf8');

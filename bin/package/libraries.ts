@@ -1,0 +1,32 @@
+import { spawnSync } from 'node:child_process';
+import { join } from 'node:path';
+import process from 'node:process';
+import { bundle } from './bundle.ts';
+
+const root = join(import.meta.dirname, '../..');
+
+/** What applications import. */
+const libraries = [
+  { name: 'client', entry: 'client/src/connect.ts', platform: 'neutral' },
+  { name: 'client-for-node', entry: 'bin/package/client-for-node.ts', platform: 'node' },
+  { name: 'react', entry: 'client/src/react/hooks.ts', platform: 'neutral' },
+  { name: 'server', entry: 'bin/package/server.ts', platform: 'neutral' },
+  { name: 'verifier', entry: 'bin/package/verifier.ts', platform: 'neutral' },
+] as const;
+
+/** Writes the libraries and their type declarations to `dist`, where `exports` of package.json expects them. */
+export async function buildLibraries(dist: string): Promise<void> {
+  for (const { name, entry, platform } of libraries) {
+    await bundle({
+      entries: { [name]: join(root, entry) },
+      dir: dist,
+      platform,
+      shared: '[name]-[hash].js',
+      relocate: (code) => code,
+    });
+  }
+  const tsc = join(root, 'node_modules/typescript/bin/tsc');
+  const settings = ['--project', join(import.meta.dirname, 'types.json'), '--outDir', join(dist, 'types')];
+  const { status } = spawnSync(process.execPath, [tsc, ...settings], { stdio: 'inherit' });
+  if (status !== 0) throw new Error('The type declarations cannot be made.');
+}

@@ -1,0 +1,43 @@
+/**
+ * `npm run pack:library [FOLDER]` packs `grapevine-library`: the libraries without the services and their native code. It has the exports of the
+ * complete package, so an application that installs it under the name `grapevine` has the same imports with either.
+ */
+import { execFileSync } from 'node:child_process';
+import { cpSync, mkdtempDisposableSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import process from 'node:process';
+import complete from '../../package.json' with { type: 'json' };
+import { buildLibraries } from './libraries.ts';
+
+const root = join(import.meta.dirname, '../..');
+const [destination = '.'] = process.argv.slice(2);
+
+const { version, license, type, engines, exports, peerDependencies, peerDependenciesMeta } = complete;
+const manifest = {
+  name: 'grapevine-library',
+  version,
+  description:
+    'The client library of Grapevine, with hooks for React, helpers for backends and the verifier of proofs.',
+  license,
+  type,
+  engines,
+  exports,
+  peerDependencies,
+  peerDependenciesMeta,
+};
+/** Sources by their names in the package. */
+const documents = {
+  'README.md': 'bin/package/library-readme.md',
+  'library.md': 'docs/reference/library.md',
+  LICENSE: 'LICENSE',
+};
+
+using folder = mkdtempDisposableSync(join(tmpdir(), 'grapevine-library-'));
+await buildLibraries(join(folder.path, 'dist'));
+for (const [name, source] of Object.entries(documents)) cpSync(join(root, source), join(folder.path, name));
+writeFileSync(join(folder.path, 'package.json'), `${JSON.stringify(manifest, undefined, 2)}\n`);
+execFileSync('npm', ['pack', '--loglevel=warn', '--pack-destination', resolve(destination)], {
+  cwd: folder.path,
+  stdio: 'inherit',
+});
