@@ -5,7 +5,7 @@ import './older-platforms.ts';
 export type { Entry } from '../../shared/src/log/entry.ts';
 export type { SignedHead } from '../../shared/src/log/head.ts';
 export { type AuditOptions, AuditStateError, auditLogs } from '../../shared/src/verifier/audit/audit-logs.ts';
-export type { AuditSource } from '../../shared/src/verifier/audit/audited-nodes.ts';
+export type { AuditSource } from '../../shared/src/verifier/audit/audit-source.ts';
 export type { AuditReport, AuditState, Finding } from '../../shared/src/verifier/audit/report.ts';
 export {
   type PipelineMessage,

@@ -35,4 +35,3 @@ export type ConsistencyProof = z.infer<typeof consistencyProofSchema>;
 
 /** Like a consistency proof, but its path leads to `root`, which the newer log had at the size of the older head, and which is not that head's. */
 export const forkProofSchema = consistencyProofSchema.extend({ root: hashSchema });
-export type ForkProof = z.infer<typeof forkProofSchema>;

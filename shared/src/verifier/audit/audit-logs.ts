@@ -1,12 +1,15 @@
 /** Proves that every log of a cluster has only grown since earlier audits, and that all nodes show the same history. */
 import { z } from 'zod';
+import { signedHeadSchema } from '../../contracts/node-api.ts';
+import { nodeNameSchema } from '../../contracts/repair.ts';
 import { nobleHeadVerifier } from '../../log/head.ts';
 import { signedHeadOf } from '../signed-head.ts';
-import { AuditedNodes, type AuditSource } from './audited-nodes.ts';
+import type { AuditSource } from './audit-source.ts';
+import { AuditedNodes } from './audited-nodes.ts';
 import { compareHeads } from './compare-heads.ts';
 import {
   type AuditReport,
-  auditStateSchema,
+  type AuditState,
   type Behind,
   type Finding,
   type KnownLog,
@@ -24,6 +27,13 @@ export interface AuditOptions {
   /** Logs whose remembered heads are dropped, after a fork or a loss has been dealt with. */
   readonly accept?: readonly string[] | undefined;
 }
+
+const auditStateSchema: z.ZodType<AuditState> = z.object({
+  version: z.literal(1),
+  logs: z.array(
+    z.object({ head: signedHeadSchema, nodes: z.array(nodeNameSchema), missingSinceMs: z.int().optional() }),
+  ),
+});
 
 /** Long enough to repair a machine. Without a limit, a node that stays down could hide a loss for ever. */
 const defaultGraceMs = 86_400_000;

@@ -1,14 +1,8 @@
 import { z } from 'zod';
 import { auditNodeSchema, headsPageSchema, type PrefixProof, prefixProofSchema } from '../../contracts/audit.ts';
 import type { SignedHeadJson } from '../../contracts/node-api.ts';
+import type { AuditSource } from './audit-source.ts';
 import type { Unreachable } from './report.ts';
-
-/** The property `audit` of the client library. Its responses are not trusted. */
-export interface AuditSource {
-  nodes(): Promise<unknown>;
-  heads(node: string, after?: string): Promise<unknown>;
-  proof(node: string, origin: string, from: number, to: number): Promise<unknown>;
-}
 
 /** The largest list of members. */
 const nodesSchema = z.array(auditNodeSchema).max(4_096);

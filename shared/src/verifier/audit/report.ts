@@ -1,21 +1,37 @@
-/** What an audit remembers and reports. Both are JSON. */
-import { z } from 'zod';
-import { type SignedHeadJson, signedHeadSchema } from '../../contracts/node-api.ts';
-import type { ForkProof } from '../../contracts/proof.ts';
-import { nodeNameSchema } from '../../contracts/repair.ts';
+/** What an audit remembers and reports. Both are JSON. Users of the package compile these types without zod, so none is inferred from a schema. */
 
-const knownLogSchema = z.object({
+/** The size and root of a log, signed by its origin. Texts are in hex. */
+export interface AuditedHead {
+  readonly origin: string;
+  readonly size: number;
+  readonly root: string;
+  readonly hlc: string;
+  readonly publicKey: string;
+  readonly signature: string;
+}
+
+export interface KnownLog {
   /** The largest head that was proven to continue all earlier ones. */
-  head: signedHeadSchema,
+  readonly head: AuditedHead;
   /** The nodes that the cluster had when the head was last seen. */
-  nodes: z.array(nodeNameSchema),
+  readonly nodes: readonly string[];
   /** The time of the first audit since which no node has shown that many entries, in milliseconds since 1970. */
-  missingSinceMs: z.int().optional(),
-});
-export type KnownLog = z.infer<typeof knownLogSchema>;
+  readonly missingSinceMs?: number | undefined;
+}
 
-export const auditStateSchema = z.object({ version: z.literal(1), logs: z.array(knownLogSchema) });
-export type AuditState = z.infer<typeof auditStateSchema>;
+/** What an audit passes to the next one. */
+export interface AuditState {
+  readonly version: 1;
+  readonly logs: readonly KnownLog[];
+}
+
+/** `path` proves that the newer log had `root` at the size of the older head, which has another root. */
+export interface ForkProof {
+  readonly older: AuditedHead;
+  readonly newer: AuditedHead;
+  readonly root: string;
+  readonly path: readonly string[];
+}
 
 /** One origin has signed two histories. `rewritten`: one of them is the remembered one, and no node shows its head any more. */
 export interface Fork {
@@ -32,7 +48,7 @@ export interface Fork {
 export interface Loss {
   readonly kind: 'lost' | 'missing';
   readonly origin: string;
-  readonly head: SignedHeadJson;
+  readonly head: AuditedHead;
   /** The largest size that a node showed. */
   readonly size: number;
 }
