@@ -94,14 +94,24 @@ test("the package installs the native code of the lmdb version that it contains,
   assert.equal(dependencies, undefined, 'a dependency with an install script stops pnpm');
 });
 
-test('the library installs nothing else, and the links and the version in its README are right', async () => {
+test('the library installs nothing else, by the command in its README', async () => {
   const packages = join(libraryProject.path, 'node_modules');
   assert.deepEqual((await readdir(packages)).sort(), ['.package-lock.json', 'grapevine']);
   const readme = await readFile(join(packages, 'grapevine/README.md'), 'utf8');
-  const links = [...readme.matchAll(/\]\(([^)]+)\)/g)].map(([, link]) => link);
-  assert.ok(links.length > 0);
-  for (const link of links) assert.ok(existsSync(join(packages, 'grapevine', link)), link);
-  assert.ok(readme.includes(`grapevine-library-${complete.version}.tgz`));
+  assert.ok(readme.includes(`npm install grapevine@file:grapevine-library-${complete.version}.tgz`));
+});
+
+test('each package has the files to which its README links', async () => {
+  for (const { path } of [project, libraryProject]) {
+    const folder = join(path, 'node_modules/grapevine');
+    const readme = await readFile(join(folder, 'README.md'), 'utf8');
+    const links = [...readme.matchAll(/\]\((?!https?:)([^)#]+)/g)].map(([, link]) => link);
+    assert.ok(links.length > 0);
+    assert.deepEqual(
+      links.filter((link) => !existsSync(join(folder, link))),
+      [],
+    );
+  }
 });
 
 test("the libraries of both packages, and the examples of the library's README, work in a strict TypeScript project", async () => {
