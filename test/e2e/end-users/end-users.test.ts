@@ -147,15 +147,21 @@ test('it reads its own jobs, and learns nothing about those of others', async ()
   assert.deepEqual(await Promise.all(refusals), Array(6).fill('NOT_FOUND'));
 });
 
-test('it cancels its own jobs only, and only in the group with the name of their topic', async () => {
+test('it cancels its own jobs only, and only in a group with the name of their topic that keeps results', async () => {
   const [group, moderation] = [newRoom(), newRoom()];
-  await operator.queue(moderation).define({ topics: [group] });
+  const plain = newRoom();
+  await operator.queue(group).define({ keepResults: true });
+  await operator.queue(moderation).define({ topics: [group], keepResults: true });
   const [own, other] = await Promise.all(['auth0|1', 'auth0|12'].map((one) => tokenOf(one)));
   const stateOf = async (name, id) => {
     const url = `${cluster.gateway}/mobile/v1/queues/${encodeURIComponent(name)}/jobs/${id}`;
     return (await request(url, { token: cluster.tokens.operator })).body.state;
   };
   const cancelWith = async (name) => {
+    const moderated = await clientWith(own).queue(plain).add('mine');
+    assert.equal(await call(name, own, { group: plain, id: moderated.id }), 'FORBIDDEN', name);
+    await assert.rejects(moderated.cancel(), /--keep-results/);
+    assert.equal(await stateOf(plain, moderated.id), 'waiting', name);
     const { id } = await clientWith(own).publish(group, 'mine');
     assert.equal(await call(name, other, { group, id }), 'NOT_FOUND', name);
     assert.equal(await call(name, own, { group: moderation, id }), 'FORBIDDEN', name);

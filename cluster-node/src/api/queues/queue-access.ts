@@ -32,16 +32,21 @@ export function jobAccess(identity: Identity, group: string): JobFilter {
 }
 
 /**
- * Those who may work on a group can cancel its jobs. Throws `FORBIDDEN` for the author of a job unless the group has the name of its topic. Other
- * groups, such as those of webhooks or of a moderation, must get a message whether its author likes it or not.
+ * Those who may work on a group can cancel its jobs. An author can cancel its own in the group with the name of their topic, an end user only if
+ * that group keeps results; otherwise this throws `FORBIDDEN`. Other groups, such as those of webhooks or moderators, must get every message.
  */
-export function cancelAccess(identity: Identity, group: string): JobFilter {
+export function cancelAccess(identity: Identity, group: string, keepsResults: boolean): JobFilter {
   const isVisible = jobAccess(identity, group);
   return (topics, job) => {
     if (job === undefined || !isVisible(topics, job)) return false;
     const isAuthorsChoice = isOwnJob(identity, topics, job) && job.topic === group && !isDeadLetterTopic(group);
     if (!isAuthorsChoice) requireGroupAccess(identity, group, topics);
-    return true;
+    const mayWrite = topicAccess(identity, 'messages:write').allows(job.topic);
+    if (keepsResults || mayWrite || (mayWorkOn(identity, group) && mayReadAll(identity, topics))) return true;
+    throw new GrapevineError(
+      'FORBIDDEN',
+      `End users may not cancel jobs of the group ${group}. An operator allows it with: grapevine queue define ${group} --keep-results`,
+    );
   };
 }
 

@@ -40,8 +40,8 @@ export type JobFilter = (
 
 /** Acts on single jobs. The methods throw like those of `QueueService`. */
 export interface JobControl {
-  /** Settles a job as cancelled, unless it is settled or `isAllowed` refuses it. */
-  cancel(group: string, id: string, isAllowed: JobFilter): Promise<void>;
+  /** Settles a job as cancelled, unless it is settled or the filter that `access` returns for the group refuses it. */
+  cancel(group: string, id: string, access: (keepsResults: boolean) => JobFilter): Promise<void>;
   /** Returns cancellations of jobs that workers may have, as soon as there are any. */
   cancellations(group: string, request: CancellationsRequest, signal: AbortSignal): Promise<Cancellation[]>;
   /** Leases one message of a dead-letter topic, which is also the name of its group. Throws `DEAD_LETTER_IN_USE`. */
