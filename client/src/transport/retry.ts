@@ -1,4 +1,4 @@
-import { GrapevineError } from '../client-error.ts';
+import type { GrapevineError } from '../client-error.ts';
 
 /** How long `publish` and reads retry, in milliseconds: a restarted server is back by then. */
 export const retryForMs = 30_000;
@@ -10,7 +10,8 @@ const longestPauseMs = 10_000;
 /** The pause before retry number `attempt`, counted from 0. At least as long as the server asked for. */
 export function pauseMs(attempt: number, error: unknown): number {
   const longest = Math.min(longestPauseMs, firstPauseMs * 2 ** attempt);
-  const asked = error instanceof GrapevineError ? (error.retryAfterSeconds ?? 0) * 1_000 : 0;
+  // No `instanceof`: the bundle of the hooks has this function too, and would get a class of its own.
+  const asked = ((error as Partial<GrapevineError> | undefined)?.retryAfterSeconds ?? 0) * 1_000;
   return asked + longest * (0.5 + Math.random() / 2);
 }
 

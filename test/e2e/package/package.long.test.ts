@@ -162,3 +162,8 @@ test('the client library is small in a bundle', async (t) => {
   const forNode = await readFile(join(project.path, 'node_modules/grapevine/dist/client-for-node.js'), 'utf8');
   assert.doesNotMatch(forNode, /^import\b/m);
 });
+
+test('the hooks have no error class of their own, of which the errors of the client would be no instances', async () => {
+  const hooks = await readFile(join(project.path, 'node_modules/grapevine/dist/react.js'), 'utf8');
+  assert.ok(!hooks.includes('GrapevineError'));
+});
