@@ -22,14 +22,23 @@ export interface SignOutOptions {
   readonly atProvider?: boolean;
 }
 
-/** What applications use of a `CookieSession`. */
-export type Session = Pick<CookieSession, 'user' | 'watch' | 'signIn' | 'signOut'>;
-
 /**
  * The session in the gateway's cookie. A client belongs to the first user that it sees: if another one signs in in another tab, it is signed out, so
  * that nothing of the first is sent or shown as the second's.
  */
-export class CookieSession {
+export interface Session {
+  /** Who is signed in; undefined if there is no session. While the gateway is unreachable, it is the last known user. */
+  user(): Promise<User | undefined>;
+  /** Calls `listener` as soon as it is known who is signed in, and whenever that changes. Returns a function that ends this. */
+  watch(listener: (user: User | undefined) => void): () => void;
+  /** Leaves the page for the provider's. */
+  signIn(options?: SignInOptions): void;
+  /** Ends the session in all tabs, and revokes it. If this throws, `user` tells whether the browser is still signed in. */
+  signOut(options?: SignOutOptions): Promise<void>;
+}
+
+/** Also has the methods with which the client ties requests and outboxes to the user. */
+export class CookieSession implements Session {
   readonly #url: string;
   readonly #fetch: Fetch;
   readonly #connection: ConnectionState;
@@ -47,7 +56,6 @@ export class CookieSession {
     this.#connection = connection;
   }
 
-  /** Who is signed in; undefined if there is no session. While the gateway is unreachable, it is the last known user. */
   async user(): Promise<User | undefined> {
     try {
       return userIn(await this.#load());
@@ -58,7 +66,6 @@ export class CookieSession {
     }
   }
 
-  /** Calls `listener` as soon as it is known who is signed in, and whenever that changes. Returns a function that ends this. */
   watch(listener: (user: User | undefined) => void): () => void {
     const ended = new AbortController();
     const check = (): void => {
@@ -76,7 +83,6 @@ export class CookieSession {
     };
   }
 
-  /** Leaves the page for the provider's. */
   signIn({ returnTo = location.href, prompt }: SignInOptions = {}): void {
     const query = new URLSearchParams({ returnTo: new URL(returnTo, location.href).href, ...(prompt && { prompt }) });
     // Another user may come back.
@@ -84,7 +90,6 @@ export class CookieSession {
     location.assign(`${this.#url}/auth/login?${query}`);
   }
 
-  /** Ends the session in all tabs, and revokes it. If this throws, `user` tells whether the browser is still signed in. */
   async signOut({ atProvider = false }: SignOutOptions = {}): Promise<void> {
     try {
       await this.#send('POST', '/auth/logout');
