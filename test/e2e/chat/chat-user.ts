@@ -121,6 +121,12 @@ export class ChatUser {
     });
   }
 
+  /** Erases the oldest message of a topic without ending its key. */
+  async eraseFirst(topic: string): Promise<void> {
+    const [, id] = /"id":"(\w{64})"/.exec(await this.read(topic)) ?? [];
+    await this.#request('/web/graphql', { query: `mutation { eraseMessage(id: "${id}") { heldBy } }` });
+  }
+
   #request(path: string, body?: object): Promise<string> {
     const headers = { 'grapevine-session': 'any', 'content-type': 'application/json', 'cache-control': 'no-cache' };
     const init = body === undefined ? { headers } : { headers, method: 'POST', body: JSON.stringify(body) };

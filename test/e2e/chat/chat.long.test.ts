@@ -132,6 +132,11 @@ test('a waiting message survives a reload, and a refused one shows why', async (
   await designer.entry('Not sent').getByRole('alert').waitFor();
 });
 
+test('an erased message disappears', async () => {
+  await designer.eraseFirst('rooms/design');
+  await designer.lists(['Both!', 'One more', 'Patience']);
+});
+
 test('scrolling up loads older messages, with their edits in place', async () => {
   const notes = Array.from({ length: 70 }, (_, i) => `Note ${i}`);
   await moderator.visit('# engineering');
