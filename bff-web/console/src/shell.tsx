@@ -32,7 +32,7 @@ export function Shell() {
   const route = useRoute();
   const news = useCluster();
   const sampled = useFigures();
-  const scopes = useOwnScopes(news.connection);
+  const scopes = useOwnScopes();
   const main = useRef<HTMLElement>(null);
   const shown = JSON.stringify(route);
   const first = useRef(true);

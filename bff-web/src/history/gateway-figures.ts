@@ -1,3 +1,4 @@
+import { builtInRoutes } from '@grapevine/shared/config/built-in-routes.ts';
 import {
   type Buckets,
   bucketGrowth,
@@ -18,7 +19,10 @@ const maxBreakers = 64;
 
 const requestSeconds = 'grapevine_gateway_request_seconds';
 /** Routes with streams or long polls, whose durations say nothing about latency. */
-const patientRoutes: ReadonlySet<string> = new Set(['web-events', 'mobile-sync', 'mobile-job', 'service-lease']);
+const patientRoutes: ReadonlySet<string> = new Set([
+  'web-events',
+  ...builtInRoutes.flatMap(({ name, longPoll }) => (longPoll === true ? [name] : [])),
+]);
 const cacheRequests = 'grapevine_gateway_cache_requests_total';
 /** Results of the cache for which no upstream had to send a body. */
 const hits: ReadonlySet<string> = new Set(['hit', 'stale', 'revalidated', 'collapsed']);

@@ -10,6 +10,9 @@ import type { Cluster } from '../cluster.ts';
 const showMs = 45_000;
 const outputFolder = join(root, 'test/output/console');
 
+const wide = { width: 1_360, height: 900 };
+const phone = { width: 360, height: 740 };
+
 export type Tone = 'equal' | 'behind' | 'forked' | 'unreachable';
 
 /** The console in a browser tab. Records all errors of the page. */
@@ -41,7 +44,7 @@ export class ConsolePage {
 
   /** Opens a tab with a new profile; `openIn` opens one of several tabs that share a profile. */
   static async open(browser: Browser, cluster: Cluster, token = cluster.tokens.operator): Promise<ConsolePage> {
-    return ConsolePage.openIn(await browser.newContext({ viewport: { width: 1_360, height: 900 } }), cluster, token);
+    return ConsolePage.openIn(await browser.newContext({ viewport: wide }), cluster, token);
   }
 
   static async openIn(
@@ -70,6 +73,14 @@ export class ConsolePage {
     await this.page.evaluate(axe.source);
     return this.page.evaluate<string[]>(`axe.run().then(({ violations }) => violations.flatMap(
       ({ id, nodes }) => nodes.map(({ html }) => id + ': ' + html)))`);
+  }
+
+  /** Like `picture`, on a wide screen and on a phone. */
+  async pictures(name: string): Promise<void> {
+    await this.picture(name);
+    await this.page.setViewportSize(phone);
+    await this.picture(`${name}-phone`);
+    await this.page.setViewportSize(wide);
   }
 
   /** Saves a screenshot of the whole page, and checks that it does not scroll sideways and is accessible. */

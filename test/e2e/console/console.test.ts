@@ -1,14 +1,18 @@
 /** The pages of the console in a real browser, on a healthy cluster. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
+import { createGrpcTransport, Http2SessionManager } from '@connectrpc/connect-node';
 import { connect } from '@grapevine/client/connect.ts';
 import { JobRejected, RetryLater } from '@grapevine/client/queues/job.ts';
 import type { PublishResponse } from '@grapevine/shared/contracts/publish.ts';
 import { release } from '@grapevine/shared/process/release.ts';
 import type { Browser } from 'playwright-core';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { request } from '../clients.ts';
 import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
+import { publishedOperations } from '../end-users/published-operations.ts';
 import { nodeApis, untilRootsEqual } from '../node-api.ts';
+import { tokenOf } from '../revocation/credentials.ts';
 import { startBrowser } from './browser.ts';
 import { ConsolePage } from './console-page.ts';
 
@@ -26,11 +30,14 @@ let browser: Browser;
 let cluster: Cluster;
 let screen: ConsolePage;
 let published: PublishResponse;
+/** A token that may only look. */
+let lookOnly: string;
 
 before(async () => {
   const { path: dataDir } = resources.use(await temporaryFolder());
   browser = resources.adopt(await startBrowser(), (one) => one.close());
   cluster = resources.adopt(await startCluster({ dataDir }), stopCluster);
+  lookOnly = await tokenOf(dataDir, 'support', { scope: 'cluster:read cluster:inspect messages:read' });
   const [node] = nodeApis(cluster);
   published = await node.publish({ messages: ['one', 'two'].map((body) => ({ topic: 'console', body })) });
   await untilRootsEqual(nodeApis(cluster));
@@ -56,9 +63,6 @@ test('a cluster whose nodes agree is green, with the time since when', async () 
   await screen.page.emulateMedia({ colorScheme: 'dark' });
   await screen.picture('agree-dark');
   await screen.page.emulateMedia({ colorScheme: 'light' });
-  await screen.page.setViewportSize({ width: 360, height: 740 });
-  await screen.picture('agree-phone');
-  await screen.page.setViewportSize({ width: 1_360, height: 900 });
 });
 
 test('an invalid token opens the sign-in form with the reason', async () => {
@@ -101,10 +105,7 @@ test('a test message is seen to arrive at every node, and what strangers write s
   await screen.page.locator('.messages pre', { hasText: '⟨U+202E⟩txt.exe ⟨U+0000⟩ ⟨U+200B⟩ end' }).waitFor();
   assert.equal(await screen.page.evaluate('window.harmed'), undefined);
   assert.equal(await screen.page.locator('.messages img, .messages script').count(), 0);
-  await screen.picture('topic');
-  await screen.page.setViewportSize({ width: 360, height: 740 });
-  await screen.picture('topic-phone');
-  await screen.page.setViewportSize({ width: 1_360, height: 900 });
+  await screen.pictures('topic');
 });
 
 test('a principal is revoked after a confirmation, and appears in the list', async () => {
@@ -117,10 +118,7 @@ test('a principal is revoked after a confirmation, and appears in the list', asy
   await dialog.getByText('Revoke all credentials of mallory?').waitFor();
   await dialog.getByRole('button', { name: 'Revoke' }).click();
   await screen.page.locator('tr', { hasText: 'mallory' }).filter({ hasText: 'operator' }).waitFor();
-  await screen.picture('revocations');
-  await screen.page.setViewportSize({ width: 360, height: 740 });
-  await screen.picture('revocations-phone');
-  await screen.page.setViewportSize({ width: 1_360, height: 900 });
+  await screen.pictures('revocations');
 });
 
 test('a message comes with its proof, which the browser checks', async () => {
@@ -129,11 +127,13 @@ test('a message comes with its proof, which the browser checks', async () => {
   await screen.page.locator('.outcome[data-tone="equal"]').waitFor();
   assert.match((await screen.page.locator('.outcome').textContent()) ?? '', /^Proven in this browser: it is entry 1 /);
   assert.ok((await screen.page.locator('.proof .given').count()) > 0);
-  await screen.picture('message');
+  await screen.pictures('message');
   await screen.go('#/nodes/node-2');
   await screen.page.getByRole('heading', { name: /^node-2/ }).waitFor();
   await screen.page.locator('.rows tbody tr').first().waitFor();
-  await screen.picture('node');
+  await screen.page.getByRole('img', { name: /^Memory.*Now: [\d.,]+ [MG]B/ }).waitFor();
+  await screen.page.getByRole('img', { name: /^Free disk space.*Now: [\d.,]+ [MG]B/ }).waitFor();
+  await screen.pictures('node');
 });
 
 test('a queue shows why each message waits, and operators pause it and redrive dead letters', async () => {
@@ -161,7 +161,7 @@ test('a queue shows why each message waits, and operators pause it and redrive d
   await screen.go('#/queues');
   const row = screen.page.locator('tr', { hasText: 'labels' });
   await row.filter({ hasText: 'active' }).waitFor();
-  await screen.picture('queues');
+  await screen.pictures('queues');
   await row.getByRole('link', { name: 'labels' }).click();
   await screen.page.getByText('its worker').waitFor();
   await screen.page.getByText('the next worker').waitFor();
@@ -169,13 +169,11 @@ test('a queue shows why each message waits, and operators pause it and redrive d
   await screen.page.getByText('header size = small').waitFor();
   await screen.page.getByText('100 in 1 min 0 s').waitFor();
   await screen.page.getByText('3 of 500').waitFor();
-  await screen.picture('queue');
+  await screen.page.locator('tr', { hasText: 'the next worker' }).getByText('open', { exact: true }).waitFor();
+  await screen.pictures('queue');
   await screen.page.emulateMedia({ colorScheme: 'dark' });
   await screen.picture('queue-dark');
   await screen.page.emulateMedia({ colorScheme: 'light' });
-  await screen.page.setViewportSize({ width: 360, height: 740 });
-  await screen.picture('queue-phone');
-  await screen.page.setViewportSize({ width: 1_360, height: 900 });
 
   // With the keyboard: the dialog takes the focus, and gives it back.
   await screen.page.getByRole('button', { name: 'Pause…' }).press('Enter');
@@ -189,7 +187,9 @@ test('a queue shows why each message waits, and operators pause it and redrive d
     ['unwanted', 'Discard', 'Discarded'],
     ['wanted', 'Redrive', 'Redrove'],
   ]) {
-    const letter = screen.page.locator('tr', { has: screen.page.getByText(body, { exact: true }) });
+    const letter = screen.page
+      .getByRole('table', { name: 'Dead letters' })
+      .locator('tr', { has: screen.page.getByText(body, { exact: true }) });
     await letter.getByRole('button', { name: action }).press('Enter');
     await dialog.getByRole('button', { name: action }).press('Enter');
     await screen.page.locator('.outcome:focus', { hasText: outcome }).waitFor();
@@ -204,4 +204,173 @@ test('a queue shows why each message waits, and operators pause it and redrive d
   finish.resolve();
   await work;
   assert.deepEqual(screen.complaints, []);
+});
+
+test('topics and messages have pages and filters', async () => {
+  const numbers = Array.from({ length: 51 }, (_, i) => i + 10);
+  const [node] = nodeApis(cluster);
+  await node.publish({ messages: numbers.map((n) => ({ topic: `rooms/${n}`, body: 'hello' })) });
+  await node.publish({
+    messages: numbers.map((n) => ({ topic: 'orders', body: `order ${n}`, headers: { last: String(n % 10) } })),
+  });
+  await untilRootsEqual(nodeApis(cluster));
+  const { page } = screen;
+  const untilRows = async (rows, first, count) => {
+    await rows.first().filter({ hasText: first }).waitFor();
+    assert.equal(await rows.count(), count);
+  };
+  await screen.go('#/topics');
+  await page.getByLabel('Name starts with').fill('rooms/');
+  await untilRows(page.locator('tbody tr'), 'rooms/10', 50);
+  await page.getByRole('button', { name: 'Next topics' }).click();
+  await untilRows(page.locator('tbody tr'), 'rooms/60', 1);
+  await screen.pictures('topics');
+
+  await screen.go('#/topics/orders');
+  await page.getByRole('button', { name: 'Pause and browse' }).click();
+  await page.locator('button:enabled', { hasText: 'Older messages' }).click();
+  await untilRows(page.locator('.messages li'), 'order 10', 1);
+  await page.getByLabel('Header').fill('last=3');
+  await page.getByRole('button', { name: 'Filter' }).click();
+  await untilRows(page.locator('.messages li'), 'order 53', 5);
+  await screen.picture('topic-filtered');
+});
+
+test('a token that may only look opens every page without errors and actions, and operators act on single jobs', async () => {
+  const operator = resources.adopt(connect({ url: cluster.gateway, token: cluster.tokens.operator }), (one) =>
+    one.close(),
+  );
+  const add = async (topic, body) => (await operator.publish(topic, body, { headers: { 'keep-result': 'true' } })).id;
+  const [done, dead, running] = [
+    await add('reports', 'May'),
+    await add('reports', 'Smarch'),
+    await add('reports', 'June'),
+  ];
+  await operator.queue('mails').define({});
+  const waiting = await add('mails', 'Dear Ada');
+  const [stop, started, finish] = [new AbortController(), Promise.withResolvers(), Promise.withResolvers()];
+  const work = operator.queue('reports').work(
+    async (job) => {
+      if (job.body === 'Smarch') throw new JobRejected('no such month');
+      if (job.body === 'May') return { pages: 12 };
+      await job.progress({ page: 7 });
+      started.resolve();
+      return finish.promise;
+    },
+    { signal: stop.signal },
+  );
+  resources.defer(async () => {
+    stop.abort();
+    finish.resolve();
+    await work;
+  });
+  await started.promise;
+  const schema = await request(`${cluster.gateway}/web/graphql`, {
+    token: cluster.tokens.operator,
+    json: {
+      query:
+        'mutation { setMessageSchema(pattern: "invoices/*", schema: { required: ["total"] }, acks: 3) { version } }',
+    },
+  });
+  assert.equal(schema.body.errors, undefined);
+  await operator.revoke({ subject: 'eve' });
+  await untilRootsEqual(nodeApis(cluster));
+  // The subscriber that the overview shows.
+  await screen.go('#/topics/reports');
+
+  const viewer = await ConsolePage.open(browser, cluster, lookOnly);
+  const { page } = viewer;
+  const row = (name, ...texts) =>
+    texts.reduce((rows, hasText) => rows.filter({ hasText }), page.locator('tr', { hasText: name }));
+  const cell = (name, label, hasText) => row(name).locator(`[data-label="${label}"]`, { hasText });
+  const pages = [
+    [
+      '#/',
+      'overview',
+      row('mails', 'no worker'),
+      cell('reports', 'Dead letters', /^1$/),
+      cell('BFF web', 'Subscribers', /^[1-9]/),
+      cell('BFF web', 'Connections', /^[1-9]/),
+    ],
+    ['#/nodes/node-1', undefined, page.getByText('Compare with node-2')],
+    ['#/topics', undefined, row('reports')],
+    ['#/topics/reports', undefined, page.getByText('Smarch')],
+    [`#/messages/${done}`, undefined, page.getByText('Proven in this browser'), page.getByText('May', { exact: true })],
+    ['#/queues', undefined, row('reports', 'active'), cell('reports', 'In flight', /^1$/)],
+    ['#/queues/reports', undefined, row('June', 'its worker'), row('Smarch', 'no such month')],
+    [`#/jobs/mails/${waiting}`, undefined, page.getByText('the next worker'), page.getByText('Dear Ada')],
+    [`#/jobs/reports/${running}`, 'job-running', page.getByText('{"page":7}')],
+    [`#/jobs/reports/${done}`, undefined, page.getByText('{"pages":12}')],
+    [`#/jobs/reports/${dead}`, undefined, page.getByText('waits for an operator')],
+    ['#/schemas', 'schemas', page.getByText('"total"')],
+    ['#/revocations', undefined, row('eve')],
+    ['#/compare/node-1/node-2', 'compare', page.locator('.rows tbody tr')],
+  ];
+  for (const [hash, picture, ...contents] of pages) {
+    await viewer.go(hash);
+    for (const content of contents) await content.first().waitFor();
+    assert.deepEqual(await page.locator('.problem').allTextContents(), [], hash);
+    const buttons = await page.locator('main button:not(.hash)').allTextContents();
+    assert.deepEqual(
+      buttons.filter((text) => /…|Publish/.test(text)),
+      [],
+      hash,
+    );
+    if (picture !== undefined) await viewer.pictures(picture);
+  }
+  assert.deepEqual(viewer.complaints, []);
+  await page.close();
+
+  for (const [hash, action, outcome] of [
+    [`#/jobs/mails/${waiting}`, 'Cancel job', 'The job is cancelled.'],
+    [`#/jobs/reports/${dead}`, 'Discard', 'was redriven or discarded'],
+  ]) {
+    await screen.go(hash);
+    await screen.page.getByRole('button', { name: action }).waitFor();
+    await screen.pictures(action === 'Discard' ? 'job-dead' : 'job-waiting');
+    await screen.page.getByRole('button', { name: action }).click();
+    await screen.page.getByRole('dialog').getByRole('button', { name: action }).click();
+    await screen.page.getByText(outcome).waitFor();
+  }
+  assert.deepEqual(screen.complaints, []);
+});
+
+test('cluster:inspect allows only reads of queues and revocations, and only for topics that the caller may read', async () => {
+  const tokenWith = (scope) => tokenOf(cluster.dataDir, 'support', { scope: `cluster:inspect ${scope}` });
+  const operator = resources.adopt(connect({ url: cluster.gateway, token: cluster.tokens.operator }), (one) =>
+    one.close(),
+  );
+  const { id } = await operator.queue('salaries').add('secret');
+  const sessionManager = resources.adopt(new Http2SessionManager(cluster.gateway), (one) => one.abort());
+  const operations = await publishedOperations(
+    cluster.gateway,
+    createGrpcTransport({ baseUrl: cluster.gateway, sessionManager }),
+  );
+  const names = {
+    topic: 'salaries',
+    pattern: 'salaries',
+    group: 'salaries',
+    name: 'salaries',
+    node: 'node-1',
+    session: 'tab',
+  };
+  const values = { ...names, id, schema: {}, from: '2030-01-01T00:00:00Z', body: '"text"', idempotencyKey: 'k' };
+  const reads =
+    /(?: |\/)(?:queueGroups?|unsettledMessages|(?:list)?deadLetters|listGroups|inspect(?:Group)?|(?:get)?job|jobUpdates|watchJobs|(?:list)?revocations)$/i;
+  const [inspector, reader, blind, poster] = await Promise.all(
+    ['', 'messages:read', 'messages:read:news', 'messages:read messages:post'].map(tokenWith),
+  );
+  for (const [name, call] of operations) {
+    if (reads.test(name))
+      assert.equal(await call(reader, { ...values, ids: name.startsWith('gRPC') ? [id] : id }), 'ok', name);
+    else assert.equal(await call(inspector, values), 'FORBIDDEN', name);
+    if (!reads.test(name) && /queue|group|letter|job/i.test(name))
+      assert.equal(await call(reader, values), 'FORBIDDEN', name);
+  }
+  assert.equal(await operations.get('REST cancelJob')(poster, values), 'FORBIDDEN');
+  assert.equal(await operations.get('REST inspectGroup')(blind, values), 'FORBIDDEN');
+  assert.equal(await operations.get('REST getJob')(blind, values), 'NOT_FOUND');
+  const query = '{ topics(pattern: "sal*") { edges { cursor } } queueGroups(askOwners: true) { nodes { name } } }';
+  const { body } = await request(`${cluster.gateway}/web/graphql`, { token: blind, json: { query } });
+  assert.deepEqual(body, { data: { topics: { edges: [] }, queueGroups: { nodes: [] } } });
 });

@@ -4,7 +4,6 @@ import { createContext } from 'preact';
 import { useContext, useEffect } from 'preact/hooks';
 import { z } from 'zod';
 import { useQuery } from './use-query.ts';
-import type { Connection } from './use-subscription.ts';
 
 const scopesSchema = z.object({
   cluster: z.object({ callerScopes: z.array(z.string()).transform((all) => all.filter(isGrantedScope)) }),
@@ -13,13 +12,17 @@ const scopesSchema = z.object({
 /** The scopes of the operator's token; none until they are known. */
 export const Scopes = createContext<readonly GrantedScope[]>([]);
 
-/** Reads the scopes of the operator's token. A failed request is repeated when the connection is restored. */
-export function useOwnScopes(connection: Connection): readonly GrantedScope[] {
+/** Milliseconds until a failed request for the scopes is retried. */
+const retryMs = 2_000;
+
+/** Reads the scopes of the operator's token. */
+export function useOwnScopes(): readonly GrantedScope[] {
   const { data, problem, again } = useQuery(scopesSchema, 'query Scopes { cluster { callerScopes } }');
-  const isDue = problem?.retryable === true && connection === 'live';
   useEffect(() => {
-    if (isDue) again();
-  }, [isDue]);
+    if (problem?.retryable !== true) return undefined;
+    const timer = setTimeout(again, retryMs);
+    return () => clearTimeout(timer);
+  }, [problem]);
   return data?.cluster.callerScopes ?? [];
 }
 

@@ -21,7 +21,9 @@ interface ChartProps {
 }
 
 const heightPx = 170;
-const windowSeconds = 15 * 60;
+/** The time axis grows with the samples of a young cluster, from this length to 15 minutes. */
+const shortestSeconds = 3 * 60;
+const longestSeconds = 15 * 60;
 
 /** A line chart of the last 15 minutes, with the newest values beside the title. */
 export function Chart({ title, note, moments, lines, format }: ChartProps) {
@@ -96,12 +98,12 @@ function optionsFor(box: HTMLElement, lines: readonly Line[], format: (value: nu
     legend: { show: false },
     cursor: { y: false, drag: { x: false, y: false }, points: { size: 6 } },
     scales: {
-      x: { range: () => [Date.now() / 1_000 - windowSeconds, Date.now() / 1_000] },
+      x: { range: ({ data }) => timeRange(data[0][0]) },
       // Starts at zero, so that heights can be compared.
       y: { range: (_plot, _min, max) => [0, max > 0 ? max * 1.15 : 1] },
     },
     axes: [
-      { ...axis, space: 50, size: 26, values: (_plot, splits) => splits.map(clock) },
+      { ...axis, space: 56, size: 26, incrs: [60, 120, 180, 300], values: (_plot, splits) => splits.map(clock) },
       { ...axis, size: 68, space: 32, values: (_plot, splits) => splits.map(format) },
     ],
     series: [
@@ -117,6 +119,12 @@ function optionsFor(box: HTMLElement, lines: readonly Line[], format: (value: nu
       })),
     ],
   };
+}
+
+/** Returns the ends of the time axis, in seconds since 1970. */
+function timeRange(firstSample: number | undefined): [number, number] {
+  const now = Date.now() / 1_000;
+  return [Math.max(now - longestSeconds, Math.min(firstSample ?? now, now - shortestSeconds)), now];
 }
 
 function lonely(values: ArrayLike<number | null | undefined>): number[] {

@@ -29,8 +29,9 @@ export function ConfirmDialog(props: ConfirmDialogProps) {
     run()
       .then(() => {
         isDone.current = true;
-        // Returns the focus to where it was.
-        dialog.current?.close();
+        // A poll may have seen the result already, and removed the dialog with its row. Closing returns the focus to where it was.
+        if (dialog.current === null) onClose(true);
+        else dialog.current.close();
       })
       .catch((error: unknown) => {
         setProblem(apiErrorOf(error));

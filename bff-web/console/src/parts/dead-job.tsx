@@ -4,7 +4,6 @@ import { useEffect, useState } from 'preact/hooks';
 import { type Message, pageSchema } from '../api/messages.ts';
 import { jobSchema } from '../api/queues.ts';
 import { usePolledQuery } from '../api/use-polled-query.ts';
-import { useQuery } from '../api/use-query.ts';
 import { links } from '../route.ts';
 import { LetterActions } from './letter-actions.tsx';
 import { Outcome } from './outcome.tsx';
@@ -24,7 +23,7 @@ export function DeadJob({ group, id }: DeadJobProps) {
   const [cursors, setCursors] = useState<readonly string[]>([]);
   const filter = { headers: { [deadLetterHeaders.id]: id } };
   const search = { topic: deadLetterTopic(group), filter, last: 1, before: cursors.at(-1) };
-  const { data, problem } = useQuery(pageSchema, documents.filteredPage, search);
+  const { data, problem } = usePolledQuery(pageSchema, documents.filteredPage, search);
   const letter = data?.messages.edges[0]?.node;
   const next = letter === undefined && cursors.length < maxPages ? data?.messages.pageInfo.next : undefined;
   useEffect(() => {
