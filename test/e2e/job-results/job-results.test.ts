@@ -137,6 +137,17 @@ test("another user's job looks like one that does not exist", async (t) => {
   await Promise.all(refusals.map((one) => assert.rejects(one, { code: 'NOT_FOUND' })));
 });
 
+test('an end user sees its job in a group with another name only if that keeps results', async (t) => {
+  const [topic, group] = [newGroup(), newGroup()];
+  await operator.queue(group).define({ topics: [topic] });
+  work(t, group, () => 'suspicious');
+  const { id } = await ada.queue(topic).add('mine', { acks: 3 });
+  assert.equal(await operator.queue(group).job(id).result(), 'suspicious');
+  await assert.rejects(ada.queue(group).job(id).result(), { code: 'NOT_FOUND' });
+  await operator.queue(group).define({ keepResults: true });
+  assert.equal(await ada.queue(group).job(id).result(), 'suspicious');
+});
+
 test('both ids of a publish that two nodes stored get a result', async (t) => {
   const group = newGroup();
   const key = readIdentityKey(join(cluster.dataDir, 'secrets/cluster.key'), 'node-identity');

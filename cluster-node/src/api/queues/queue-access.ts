@@ -28,18 +28,19 @@ export function mayInspect(identity: Identity, group: string, topics: readonly s
 
 /** A job is visible to those who may inspect its group, and to its author. */
 export function jobAccess(identity: Identity, group: string): JobFilter {
-  return (topics, job) => mayInspect(identity, group, topics) || isOwnJob(identity, topics, job);
+  return (rules, job) => mayInspect(identity, group, rules.topics) || isOwnJob(identity, group, rules, job);
 }
 
 /**
  * Those who may work on a group can cancel its jobs. An author can cancel its own in the group with the name of their topic, an end user only if
  * that group keeps results; otherwise this throws `FORBIDDEN`. Other groups, such as those of webhooks or moderators, must get every message.
  */
-export function cancelAccess(identity: Identity, group: string, keepsResults: boolean): JobFilter {
+export function cancelAccess(identity: Identity, group: string): JobFilter {
   const isVisible = jobAccess(identity, group);
-  return (topics, job) => {
-    if (job === undefined || !isVisible(topics, job)) return false;
-    const isAuthorsChoice = isOwnJob(identity, topics, job) && job.topic === group && !isDeadLetterTopic(group);
+  return (rules, job) => {
+    if (job === undefined || !isVisible(rules, job)) return false;
+    const { topics, keepsResults = false } = rules;
+    const isAuthorsChoice = isOwnJob(identity, group, rules, job) && job.topic === group && !isDeadLetterTopic(group);
     if (!isAuthorsChoice) requireGroupAccess(identity, group, topics);
     const mayWrite = topicAccess(identity, 'messages:write').allows(job.topic);
     if (keepsResults || mayWrite || (mayWorkOn(identity, group) && mayReadAll(identity, topics))) return true;
@@ -50,11 +51,15 @@ export function cancelAccess(identity: Identity, group: string, keepsResults: bo
   };
 }
 
-/** A job belongs to its author while that may publish to its topic. An erased job has no author any more. */
-function isOwnJob(identity: Identity, ...[topics, job]: Parameters<JobFilter>): boolean {
+/**
+ * A job belongs to its author while that may publish to its topic. An erased job has no author any more. What a group with another name returns or
+ * throws, such as that of a moderation or of webhooks, is meant for end users only if an operator keeps its results.
+ */
+function isOwnJob(identity: Identity, group: string, ...[rules, job]: Parameters<JobFilter>): boolean {
   const mayAdd = (topic: string): boolean =>
-    mayPost(identity, topic) || topicAccess(identity, 'messages:write').allows(topic);
-  return job === undefined ? topics.some(mayAdd) : job.author === identity.subject && mayAdd(job.topic);
+    topicAccess(identity, 'messages:write').allows(topic) ||
+    (mayPost(identity, topic) && (topic === group || rules.keepsResults === true));
+  return job === undefined ? rules.topics.some(mayAdd) : job.author === identity.subject && mayAdd(job.topic);
 }
 
 function mayWorkOn(identity: Identity, group: string): boolean {

@@ -40,8 +40,7 @@ export function queueHandlers(
     jobChanges: inGroup(({ group, after, waitMs }, { request }) =>
       queues.jobChanges(group, after, { waitMs, signal: closeSignal(request.socket) }),
     ),
-    cancelJob: ({ group, id }, { identity }) =>
-      queues.control.cancel(group, id, (keepsResults) => cancelAccess(identity, group, keepsResults)),
+    cancelJob: ({ group, id }, { identity }) => queues.control.cancel(group, id, cancelAccess(identity, group)),
     waitForCancellations: inGroup(async ({ group, ...wait }, { request }) => ({
       cancellations: await queues.control.cancellations(group, wait, closeSignal(request.socket)),
     })),

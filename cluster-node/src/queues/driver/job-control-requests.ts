@@ -40,9 +40,8 @@ export class JobControlRequests implements JobControl {
     this.#parts = parts;
   }
 
-  async cancel(group: string, id: string, access: (keepsResults: boolean) => JobFilter): Promise<void> {
-    const keepsResults = (): boolean => this.#parts.driver.queues.state(group)?.rules.keepsResults === true;
-    const job = await this.#find(group, id, (topics, found) => access(keepsResults())(topics, found));
+  async cancel(group: string, id: string, isAllowed: JobFilter): Promise<void> {
+    const job = await this.#find(group, id, isAllowed);
     // A repeated publish may have stored it twice.
     for (const place of [job?.original, job]) {
       if (place === undefined) continue;

@@ -15,17 +15,18 @@ export type JobViews = Pick<Views, 'locate' | 'entry' | 'byIdempotencyKey'>;
 export function findJob(
   { views, store }: { readonly views: JobViews; readonly store: KeyValueReader },
   group: string,
-  { topics, filter }: Pick<GroupRules, 'topics' | 'filter'>,
+  rules: Pick<GroupRules, 'topics' | 'filter' | 'keepsResults'>,
   id: string,
   isVisible: JobFilter,
 ): JobQuery | 'unknown' | 'erased' {
+  const { topics, filter } = rules;
   const place = views.locate(id);
   if (place === undefined) return 'unknown';
   const entry = views.entry(place.origin, place.seq)?.entry;
-  if (entry === undefined) return isVisible(topics, undefined) ? 'erased' : 'unknown';
+  if (entry === undefined) return isVisible(rules, undefined) ? 'erased' : 'unknown';
   const isJob = (one: LocalEntry): boolean =>
     topics.includes(one.topic) && !isSkippedBy(filter, one) && (onlyGroupOf(one.headers) ?? group) === group;
-  if (!isJob(entry) || !isVisible(topics, { topic: entry.topic, author: jobAuthorOf(entry) })) return 'unknown';
+  if (!isJob(entry) || !isVisible(rules, { topic: entry.topic, author: jobAuthorOf(entry) })) return 'unknown';
   const { author, idempotencyKey } = entry;
   const isCopy = idempotencyKey !== undefined && isHidden(store, entry);
   const first = isCopy ? views.byIdempotencyKey(author, idempotencyKey) : undefined;

@@ -15,6 +15,7 @@ import type {
   SettleRequest,
   SettleResponse,
 } from '@grapevine/shared/contracts/queue-api.ts';
+import type { GroupRules } from '../core/records.ts';
 import type { Vote, VoteQuestion } from './voters.ts';
 
 /** How a worker waits. */
@@ -32,16 +33,16 @@ export interface LeaseWait {
 /** Whether a caller may see a group, which reads these topics. */
 export type GroupFilter = (group: string, topics: readonly string[]) => boolean;
 
-/** Whether a caller may see a job of a group that reads `topics`. Nothing is known about a job that was erased. */
+/** Whether a caller may see a job of a group with these rules. Nothing is known about a job that was erased. */
 export type JobFilter = (
-  topics: readonly string[],
+  rules: Pick<GroupRules, 'topics' | 'keepsResults'>,
   job: { readonly topic: string; readonly author: string } | undefined,
 ) => boolean;
 
 /** Acts on single jobs. The methods throw like those of `QueueService`. */
 export interface JobControl {
-  /** Settles a job as cancelled, unless it is settled or the filter that `access` returns for the group refuses it. */
-  cancel(group: string, id: string, access: (keepsResults: boolean) => JobFilter): Promise<void>;
+  /** Settles a job as cancelled, unless it is settled or `isAllowed` refuses it. */
+  cancel(group: string, id: string, isAllowed: JobFilter): Promise<void>;
   /** Returns cancellations of jobs that workers may have, as soon as there are any. */
   cancellations(group: string, request: CancellationsRequest, signal: AbortSignal): Promise<Cancellation[]>;
   /** Leases one message of a dead-letter topic, which is also the name of its group. Throws `DEAD_LETTER_IN_USE`. */

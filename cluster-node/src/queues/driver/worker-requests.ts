@@ -153,8 +153,8 @@ export class WorkerRequests implements QueueService {
     const topics = await this.topicsOf(group);
     const owner = this.#otherOwner(driver.queues.ownerOf(group));
     if (owner !== undefined && driver.hasQuorum) throw notOwner(group, owner);
-    const filter = driver.queues.state(group)?.rules.filter;
-    const found = ids.map((id) => ({ id, job: findJob(this.#parts, group, { topics, filter }, id, isVisible) }));
+    const rules = { ...driver.queues.state(group)?.rules, topics };
+    const found = ids.map((id) => ({ id, job: findJob(this.#parts, group, rules, id, isVisible) }));
     const jobs = found.flatMap(({ id, job }) => {
       if (typeof job === 'string') return [];
       for (const place of [job, job.original ?? job]) driver.jobChanges.watch(group, place, id);
