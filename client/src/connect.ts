@@ -18,7 +18,7 @@ import { endedBy, type Transports } from './presence/resubscribe.ts';
 import { readSignals, type Signal, sendSignal } from './presence/signals.ts';
 import { Outbox, type OutboxChange, type OutboxOptions, type RefusedMessage } from './publishing/outbox.ts';
 import { Publisher } from './publishing/publisher.ts';
-import { type Copies, type Published, publishDrafts } from './publishing/publishing.ts';
+import { type Copies, type PublishAllOptions, type Published, publishDrafts } from './publishing/publishing.ts';
 import type { Job } from './queues/job.ts';
 import type { JobHandle, JobWaitOptions } from './queues/job-handle.ts';
 import type { JobStatus } from './queues/job-status.ts';
@@ -187,11 +187,11 @@ export class Grapevine {
    */
   async publishAll(
     messages: readonly Publication[],
-    { signal, ...copies }: Pick<PublishCallOptions, 'acks' | 'requireAcks' | 'signal'> = {},
+    { signal, ...rest }: PublishAllOptions & Pick<PublishCallOptions, 'signal'> = {},
   ): Promise<readonly PublishResult[]> {
     const drafts = await Promise.all(messages.map(({ topic, body, ...options }) => readDraft(topic, body, options)));
     await unlessAborted(this.#subscriptions.started(), signal);
-    const results = await publishDrafts(this.#api, drafts, copies, this.#call(signal));
+    const results = await publishDrafts(this.#api, drafts, rest, this.#call(signal));
     return results.map((result) =>
       result.id === undefined
         ? { error: errorFrom(result.error, 'The message was refused.') }

@@ -2,7 +2,7 @@ import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
 import type { ClusterClient } from '@grapevine/shared/cluster-client/cluster-client.ts';
 import { refusedMessages } from '@grapevine/shared/cluster-client/refused-messages.ts';
 import { expected } from '@grapevine/shared/contracts/expected.ts';
-import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
+import { consistencyHeader, inOrderHeader } from '@grapevine/shared/contracts/headers.ts';
 import { hashSchema, originSchema, tokenSchema } from '@grapevine/shared/contracts/identifiers.ts';
 import { draftSchema } from '@grapevine/shared/contracts/message.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
@@ -14,7 +14,7 @@ import { earlierToken, tokenJoiner } from '../contract/consistency-header.ts';
 import { publishErrors } from '../contract/errors.ts';
 import { publishQuerySchema } from '../contract/requests.ts';
 import { idMayChange, size } from '../contract/responses.ts';
-import { endpoint } from '../endpoint.ts';
+import { endpoint, type Parameter } from '../endpoint.ts';
 
 /** Messages in one outbox: few enough for one commit, and for a phone to send all of them again. */
 const maxOutboxItems = 100;
@@ -27,6 +27,14 @@ const outboxBodySchema = z.strictObject({
   ),
 });
 const outboxItemSchema = draftSchema.required({ idempotencyKey: true });
+
+const inOrderSchema = z.enum(['true', 'false']).optional();
+const inOrderParameter: Parameter = {
+  name: 'Grapevine-In-Order',
+  in: 'header',
+  schema: inOrderSchema,
+  description: 'With `true`, all items after one that gets QUEUE_FULL get this error too, so that none overtakes it.',
+};
 
 /** Result of one item of an outbox: the stored message, or the error. */
 const outboxResultSchema = z.union([
@@ -76,7 +84,7 @@ export const outboxEndpoints = [
     summary: 'Send messages written offline',
     description: `Up to ${maxOutboxItems} messages, oldest first. The response has one result per item, in the same order. Valid items are accepted together and in order. If the response is lost or the whole request fails with a retryable error, the items may be stored: send the same request again. After 413, send fewer items at once.`,
     scope: operations.publish.scope,
-    parameters: [earlierToken],
+    parameters: [earlierToken, inOrderParameter],
     query: publishQuerySchema,
     body: {
       name: 'Outbox',
@@ -96,7 +104,8 @@ export const outboxEndpoints = [
     errors: [...publishErrors, 'INVALID_CURSOR', 'TOO_FEW_COPIES'],
     async handle({ request, caller, query, body }, { cluster }) {
       const joined = tokenJoiner(request);
-      const { results, token: written } = await deliver(cluster, caller, body.items.map(slotOf), query);
+      const isInOrder = parseInput(inOrderSchema, request.headers[inOrderHeader], inOrderHeader) === 'true';
+      const { results, token: written } = await deliver(cluster, caller, body.items.map(slotOf), query, isInOrder);
       if (written === undefined) return { body: { results } };
       const token = joined(written);
       return { headers: { [consistencyHeader]: token }, body: { results, token } };
@@ -127,6 +136,7 @@ async function deliver(
   caller: Caller,
   slots: readonly Slot[],
   concern: z.output<typeof publishQuerySchema>,
+  isInOrder: boolean,
 ): Promise<z.output<typeof outboxSchema>> {
   const results = slots.map((slot) => ('rejected' in slot ? slot.rejected : undefined));
   let open = slots.flatMap((slot, place) => ('item' in slot ? [{ ...slot, place }] : []));
@@ -144,7 +154,9 @@ async function deliver(
       token = outcome.token;
       open = [];
     } catch (error) {
-      const rejected = refusedMessages(error).flatMap((index) => open[index] ?? []);
+      const named = refusedMessages(error);
+      const holdsUpLater = isInOrder && error instanceof GrapevineError && error.code === 'QUEUE_FULL';
+      const rejected = holdsUpLater ? open.slice(Math.min(...named)) : named.flatMap((index) => open[index] ?? []);
       if (rejected.length === 0) throw error;
       for (const { place, item } of rejected) results[place] = errorResult(item.idempotencyKey, error);
       open = open.filter((slot) => !rejected.includes(slot));

@@ -17,6 +17,11 @@ export interface Copies {
   readonly requireAcks?: boolean | undefined;
 }
 
+export interface PublishAllOptions extends Copies {
+  /** Whether all messages after one that gets `QUEUE_FULL` get this error too, so that none overtakes it. */
+  readonly inOrder?: boolean | undefined;
+}
+
 export interface Published {
   readonly id: string;
   /** Nodes that have the message on disk. */
@@ -44,14 +49,15 @@ interface OutboxResponse {
 export async function publishDrafts(
   api: Api,
   items: readonly Draft[],
-  copies: Copies,
+  { inOrder, ...copies }: PublishAllOptions,
   options: CallOptions,
 ): Promise<readonly ItemResult[]> {
   const errorIn = (response: unknown, mayRenew: boolean): GrapevineError | undefined => {
     const forbidden = mayRenew ? resultsIn(api, response).find(({ error }) => error?.code === 'FORBIDDEN') : undefined;
     return forbidden === undefined ? undefined : errorFrom(forbidden.error, 'The message was refused.');
   };
-  const call: Call = { method: 'POST', path: outboxPath(copies), body: { items }, errorIn };
+  const headers = inOrder === true ? { 'grapevine-in-order': 'true' } : {};
+  const call: Call = { method: 'POST', path: outboxPath(copies), body: { items }, headers, errorIn };
   return resultsIn(api, await api.call(call, options));
 }
 

@@ -14,7 +14,8 @@ function publisherWith(publishAll) {
 test('waits while a queue is full, and makes no dead letters', async () => {
   const stored = new Set();
   let room = 0;
-  const publisher = publisherWith(async (messages) => {
+  const publisher = publisherWith(async (messages, { inOrder }) => {
+    assert.equal(inOrder, true);
     room++;
     return messages.map(({ body }) =>
       stored.has(body) || stored.size < room ? { id: stored.add(body) && body } : full,

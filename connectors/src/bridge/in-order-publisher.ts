@@ -102,7 +102,12 @@ export class InOrderPublisher {
     let refusals: (GrapevineError | undefined)[] = [];
     try {
       const { acks } = this.#config;
-      const results = await this.#grapevine.publishAll(messages, { acks, requireAcks: acks > 1, signal });
+      const results = await this.#grapevine.publishAll(messages, {
+        acks,
+        requireAcks: acks > 1,
+        inOrder: true,
+        signal,
+      });
       refusals = results.map(({ error }) => error);
     } catch (error) {
       if (!(error instanceof GrapevineError && causedByContent.includes(error.code))) throw error;

@@ -2,12 +2,18 @@
 
 /**
  * Consistency token for reading one's own writes. In a request, it covers what the response must include; in a response, it covers
- * what the response contains. Clients see this header and the next; the others are internal.
+ * what the response contains. Clients see this header and the next two; the others are internal.
  */
 export const consistencyHeader = 'grapevine-consistency';
 
 /** Makes the gateway accept its session cookie. The value is the tag of the user as whom the page means to act, or `any`. */
 export const sessionHeader = 'grapevine-session';
+
+/**
+ * With the value `true`, no item of an outbox overtakes one whose queue is full. It is a header because release 0.2.0, whose queues are never
+ * full, refuses unknown parameters.
+ */
+export const inOrderHeader = 'grapevine-in-order';
 
 /**
  * The caller's signed identity, which the gateway sends to BFFs and BFFs send to nodes. The gateway removes this header from requests

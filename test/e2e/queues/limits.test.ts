@@ -80,6 +80,17 @@ test('a full group refuses only its own new jobs, each by itself', async () => {
   assert.deepEqual(await codesOf([order('d')]), ['ok']);
 });
 
+test('messages that are published in order do not overtake one that has no room', async () => {
+  await fill('created');
+  const messages = ['paid', 'created', 'paid'].map((topic, i) => ({ topic, key: 'k', body: i }));
+  const results = await client.publishAll(messages, { inOrder: true });
+  assert.deepEqual(
+    results.map(({ error }) => error?.code),
+    [undefined, 'QUEUE_FULL', 'QUEUE_FULL'],
+  );
+  assert.equal((await client.messages('paid')).messages.length, 1);
+});
+
 test('REST and GraphQL say when to retry, and the gateway counts no failure', async () => {
   await fill('rest');
   const before = await refusals();
