@@ -49,7 +49,11 @@ export function JobPage({ group, id }: JobPageProps) {
         <Problem problem={problem ?? (job?.state === 'erased' ? undefined : stored.problem)} />
         <Outcome text={outcome} />
         {job === undefined && problem === undefined && <p class="note">Loading…</p>}
-        {job !== undefined && <Facts facts={factsOf(group, job, message)} />}
+        {job !== undefined && (
+          <div class="figures">
+            <Facts facts={factsOf(group, job, message)} />
+          </div>
+        )}
         {(job?.state === 'waiting' || job?.state === 'running') && may('queues:work', group) && (
           <div class="actions">
             <ConfirmedAction
