@@ -357,8 +357,8 @@ test('cluster:inspect allows only reads of queues and revocations, and only for 
   const values = { ...names, id, schema: {}, from: '2030-01-01T00:00:00Z', body: '"text"', idempotencyKey: 'k' };
   const reads =
     /(?: |\/)(?:queueGroups?|unsettledMessages|(?:list)?deadLetters|listGroups|inspect(?:Group)?|(?:get)?job|jobUpdates|watchJobs|(?:list)?revocations)$/i;
-  const [inspector, reader, blind, poster] = await Promise.all(
-    ['', 'messages:read', 'messages:read:news', 'messages:read messages:post'].map(tokenWith),
+  const [inspector, reader, blind, writer] = await Promise.all(
+    ['', 'messages:read', 'messages:read:news', 'messages:read messages:write'].map(tokenWith),
   );
   for (const [name, call] of operations) {
     if (reads.test(name))
@@ -367,7 +367,7 @@ test('cluster:inspect allows only reads of queues and revocations, and only for 
     if (!reads.test(name) && /queue|group|letter|job/i.test(name))
       assert.equal(await call(reader, values), 'FORBIDDEN', name);
   }
-  assert.equal(await operations.get('REST cancelJob')(poster, values), 'FORBIDDEN');
+  assert.equal(await operations.get('REST cancelJob')(writer, values), 'FORBIDDEN');
   assert.equal(await operations.get('REST inspectGroup')(blind, values), 'FORBIDDEN');
   assert.equal(await operations.get('REST getJob')(blind, values), 'NOT_FOUND');
   const query = '{ topics(pattern: "sal*") { edges { cursor } } queueGroups(askOwners: true) { nodes { name } } }';
