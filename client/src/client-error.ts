@@ -7,6 +7,7 @@ const retryableCodes = [
   'NOT_YET',
   'TOO_FEW_COPIES',
   'REPAIR_UNDER_WAY',
+  'DEAD_LETTER_IN_USE',
   'RATE_LIMITED',
   'INTERNAL',
   'INTERNAL_AUTH_FAILED',
