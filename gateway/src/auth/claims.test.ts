@@ -49,7 +49,10 @@ test('the configuration can name nested claims, claims with dots in their names,
   assert.deepEqual(scopes({ groups: 'others admins' }), ['cluster:admin']);
   assert.deepEqual(scopes({ groups: ['team-b'] }), ['messages:read:team-b/*']);
   assert.deepEqual(scopes({ groups: 'admins', plan: { level: 2 } }), ['messages:write', 'cluster:admin']);
-  assert.deepEqual(scopes({ scope: 'cluster:admin', groups: ['constructor', '__proto__', null, {}, { toString: 1 }] }), []);
+  assert.deepEqual(
+    scopes({ scope: 'cluster:admin', groups: ['constructor', '__proto__', null, {}, { toString: 1 }] }),
+    [],
+  );
   assert.equal(subjectIn({ sub: '7', user: { name: 'ada' } }, config), 'ada');
   assert.equal(subjectIn({ sub: '7' }, config), undefined);
 });

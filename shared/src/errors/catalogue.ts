@@ -199,8 +199,9 @@ export const catalogue = {
   },
   DEAD_LETTER_IN_USE: {
     status: 409,
-    title: 'The dead letter is being repeated or discarded',
-    remedy: 'Retry shortly. If the other request was interrupted, the letter is free when its lease ends, usually after 30 s.',
+    title: 'The dead letter is being redriven or discarded',
+    remedy:
+      'Retry shortly. If the other request was interrupted, the letter is free when its lease ends, usually after 30 s.',
     retryable: true,
   },
   SCHEMA_INCOMPATIBLE: {
