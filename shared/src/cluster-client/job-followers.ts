@@ -14,6 +14,8 @@ export interface JobListener {
 
 /** Groups that one process follows. Each takes a connection to its owner. */
 const maxGroups = 1_000;
+/** Of these, the groups in which one principal waits. Otherwise, an end user with a pattern of topics could take them all. */
+const maxGroupsOfPrincipal = 100;
 /** How long the owner waits for a change before it responds, in milliseconds. */
 const waitMs = 20_000;
 /** Time between two requests, in milliseconds, so that the changes of a busy group share requests. */
@@ -32,20 +34,32 @@ export class JobFollowers {
   readonly #calls: OwnerCalls;
   readonly #identity: Identity;
   readonly #groups = new Map<string, Followed>();
+  /** For each principal, the number of its listeners by group. */
+  readonly #waiting = new Map<string, Map<string, number>>();
 
   constructor(calls: OwnerCalls, subject: string) {
     this.#calls = calls;
     this.#identity = { subject, scopes: ['queues:work', 'messages:read'] };
   }
 
-  /** Reports all its jobs once, because they may have changed just before. Returns a function that removes the listener. Throws `OVERLOADED`. */
-  add(group: string, listener: JobListener): () => void {
+  /**
+   * Reports all its jobs once, because they may have changed just before. Returns a function that removes the listener. Throws `RATE_LIMITED` and
+   * `OVERLOADED`.
+   */
+  add(principal: string, group: string, listener: JobListener): () => void {
+    const own = this.#waiting.get(principal);
+    if (own !== undefined && !own.has(group) && own.size >= maxGroupsOfPrincipal) {
+      const detail = `This principal already waits for jobs of ${maxGroupsOfPrincipal} groups.`;
+      throw new GrapevineError('RATE_LIMITED', detail, { retryAfterSeconds: 1 });
+    }
     const known = this.#groups.get(group);
     const { listeners, stop } = known ?? this.#start(group);
+    this.#count(principal, group, 1);
     for (const id of listener.ids) listeners.getOrInsertComputed(id, () => new Set()).add(listener);
     // The first response for a new group reports all jobs.
     if (known !== undefined) listener.changed(listener.ids);
     return () => {
+      this.#count(principal, group, -1);
       for (const id of listener.ids) {
         listeners.get(id)?.delete(listener);
         if (listeners.get(id)?.size === 0) listeners.delete(id);
@@ -54,6 +68,13 @@ export class JobFollowers {
       stop.abort();
       this.#groups.delete(group);
     };
+  }
+
+  #count(principal: string, group: string, change: number): void {
+    const own = this.#waiting.getOrInsertComputed(principal, () => new Map());
+    own.set(group, (own.get(group) ?? 0) + change);
+    if (own.get(group) === 0) own.delete(group);
+    if (own.size === 0) this.#waiting.delete(principal);
   }
 
   #start(group: string): Followed {

@@ -104,7 +104,8 @@ export class JobWatches {
         }
         if (statuses.length > 0 && statuses.every(({ state }) => state !== 'unknown')) missedMs = undefined;
         // Only a caller that may see a job makes this process follow its group.
-        if (open.values().some((seen) => seen !== undefined)) unfollow ??= this.#followers.add(group, due);
+        const seesAny = open.values().some((seen) => seen !== undefined);
+        if (seesAny) unfollow ??= this.#followers.add(caller.identity.subject, group, due);
       }
     } catch (error) {
       if (signal?.aborted !== true) throw error;
