@@ -6,7 +6,8 @@ import process from 'node:process';
 const files = {
   '/': ['text/html', './index.html'],
   '/page.js': ['text/javascript', './page.js'],
-  '/client.js': ['text/javascript', import.meta.resolve('grapevine/client')],
+  // In Node, grapevine/client resolves to the build for Node. The one for browsers is beside it.
+  '/client.js': ['text/javascript', new URL('client.js', import.meta.resolve('grapevine/client'))],
   '/verifier.js': ['text/javascript', import.meta.resolve('grapevine/verifier')],
 };
 
