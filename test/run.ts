@@ -22,10 +22,10 @@ process.env['NODE_COMPILE_CACHE'] ??= join(root, 'node_modules/.cache/compile');
 
 const { values, positionals: filters } = parseArgs({ options: { long: { type: 'boolean' } }, allowPositionals: true });
 const suite = values.long ? 'long' : 'short';
-const { unit, endToEnd } = findTestFiles(suite, filters);
-const found = unit.length + endToEnd.length;
+const { unit, endToEnd, alone } = findTestFiles(suite, filters);
+const found = unit.length + endToEnd.length + alone.length;
 // Builds the bundles, which otherwise each of the first clusters would do.
-if (endToEnd.length > 0) checkoutProgram('cli/src/main');
+if (found > unit.length) checkoutProgram('cli/src/main');
 
 // Tests wait more than they compute, so it takes several workers to keep two cores busy. More than four clusters would starve each other.
 const workers = [
@@ -36,11 +36,13 @@ const workers = [
   ...Array.from({ length: availableParallelism() }, () => [unit]),
 ];
 const checks = suite === 'short' && filters.length === 0 ? [runStaticChecks()] : [];
-const tallies = await Promise.all([runTestFiles(workers, timeoutMs), ...checks]);
+const [together, ...checked] = await Promise.all([runTestFiles(workers, timeoutMs), ...checks]);
+const last = await runTestFiles([[alone]], timeoutMs);
+const tallies = [together, last, ...checked];
 const passed = tallies.reduce((sum, tally) => sum + tally.passed, 0);
 const failures = tallies.flatMap((tally) => tally.failures);
 
-printMostExpensive(tallies[0].reports);
+printMostExpensive([...together.reports, ...last.reports]);
 if (found === 0) console.log(`No test file has ${filters.join(' or ')} in its path.`);
 // Said again at the end, where it can be found among hundreds of lines, also in a log that was cut.
 for (const failure of failures) console.log(failure);

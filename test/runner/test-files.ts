@@ -7,6 +7,8 @@ export interface TestFiles {
   readonly unit: string[];
   /** Start whole clusters. */
   readonly endToEnd: string[];
+  /** Keep all cores busy by themselves. */
+  readonly alone: string[];
 }
 
 /** The folders of test/e2e whose files take longest. Started last, they would leave a core idle. */
@@ -20,19 +22,24 @@ const longest = [
   'examples',
 ];
 
+/** Beside other files, these take several times as long, and come near their deadlines. */
+const saturating = ['test/e2e/subscriptions/reconnection.long.test.ts'];
+
 /** `long`: the files named `*.long.test.ts`. `short`: all other `*.test.ts` files. */
 export type Suite = 'short' | 'long';
 
 /** The files of a suite whose path contains one of `filters` (any, without filters), relative to the root and in the order to run them. */
 export function findTestFiles(suite: Suite, filters: readonly string[]): TestFiles {
-  const files = globSync('**/*.test.ts', { cwd: root, exclude: ['**/node_modules/**', 'test/output/**', 'data/**'] })
+  const all = globSync('**/*.test.ts', { cwd: root, exclude: ['**/node_modules/**', 'test/output/**', 'data/**'] })
     .filter((file) => file.endsWith('.long.test.ts') === (suite === 'long'))
     .filter((file) => filters.length === 0 || filters.some((filter) => file.includes(filter)))
     .sort();
+  const files = all.filter((file) => !saturating.includes(file));
   const isEndToEnd = (file: string): boolean => file.startsWith(join('test', 'e2e'));
   const inFolder = (folder: string): string[] => files.filter((file) => file.startsWith(join('test/e2e', folder, '/')));
   return {
     unit: files.filter((file) => !isEndToEnd(file)),
     endToEnd: [...new Set([...longest.flatMap(inFolder), ...files.filter(isEndToEnd)])],
+    alone: all.filter((file) => saturating.includes(file)),
   };
 }
