@@ -25,7 +25,7 @@ export class RouteMetrics {
     });
     this.#delay = new Gauge({
       name: 'grapevine_bridge_route_delay_seconds',
-      help: 'Age of the first row of an outbox that waits for the end of a long transaction. Absent if none does.',
+      help: 'Age of the first row of an outbox that waits for the end of a long transaction. 0 if none does.',
       labelNames: ['route'],
       registers: [registry],
     });
@@ -43,17 +43,19 @@ export class RouteMetrics {
     if (isFailing) parts.add(name);
     else parts.delete(name);
     this.#failing.set({ route }, parts.size > 0 ? 1 : 0);
+    // Every route has this series from its start.
+    this.#delay.inc({ route }, 0);
   }
 
   setDelay(route: string, seconds: number | undefined): void {
-    if (seconds === undefined) this.#delay.remove({ route });
-    else this.#delay.set({ route }, seconds);
+    this.#delay.set({ route }, seconds ?? 0);
   }
 
   /** The route does not exist any more. */
   forget(route: string): void {
     this.#failingParts.delete(route);
     this.#failing.remove({ route });
+    this.#delay.remove({ route });
   }
 }
 
