@@ -50,12 +50,12 @@ test('a row that commits after one with a higher id is published, and the delay 
   await add('rolled back', second);
   await add('fast');
   assert.match((await route.reaches('delayed')).reason, new RegExp(`transaction \\d+ \\(pid ${first.processID}\\)`));
-  assert.match(await route.cluster.metrics.metrics(), /delay_seconds\{route="test"\} \d/);
+  assert.match(await route.cluster.metrics.metrics(), /delay_seconds\{route="test"\} (?!0\n)\d/);
   await second.query('ROLLBACK');
   await first.query('COMMIT');
   await route.copies('slow', 'fast');
   await route.reaches('copying');
-  assert.doesNotMatch(await route.cluster.metrics.metrics(), /delay_seconds\{/);
+  assert.match(await route.cluster.metrics.metrics(), /delay_seconds\{route="test"\} 0\n/);
 });
 
 test('rows of a key have the order of their commits when the transaction ids have the opposite one', async () => {
