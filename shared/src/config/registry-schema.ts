@@ -36,13 +36,19 @@ export const registry = z
     z.strictObject({ kind: z.literal('static') }),
     z.strictObject({
       kind: z.literal('file'),
-      path: file.describe('A file with one `host:port` per line; reloaded when it changes.'),
+      path: file.describe(
+        'A file with one `host:port` per line; `#` begins a comment. It must be valid at the start, and is reloaded when it changes.',
+      ),
     }),
     z.strictObject({
       ...dnsQuestion,
-      name: dnsName.describe('A DNS name with SRV records, or with A or AAAA records if `port` is set.'),
+      name: dnsName.describe(
+        'A DNS name with SRV records, or with A or AAAA records if `port` is set. The search list of /etc/resolv.conf applies.',
+      ),
       port: port.min(1).optional().describe('Gossip port of the nodes at the addresses of `name`.'),
     }),
   ])
   .default({ kind: 'static' })
-  .describe('How a node discovers its first peers. static: from `seeds`, which the other kinds ignore.');
+  .describe(
+    'How a node discovers its first peers, at most 1,024. static: from `seeds`, which the other kinds ignore. After an empty or invalid result, the last good list stays in use.',
+  );
