@@ -8,14 +8,14 @@ import { usePolledQuery } from '../api/use-polled-query.ts';
 import { useQuery } from '../api/use-query.ts';
 import { count, dateAndTime, orDash, printable } from '../format.ts';
 import { Body } from '../parts/body.tsx';
+import { Badge } from '../parts/cluster/node-table.tsx';
 import { ConfirmedAction } from '../parts/confirmed-action.tsx';
-import { DeadJob } from '../parts/dead-job.tsx';
 import { Facts } from '../parts/facts.tsx';
-import { Badge } from '../parts/node-table.tsx';
 import { Outcome } from '../parts/outcome.tsx';
 import { Problem } from '../parts/problem.tsx';
+import { DeadJob } from '../parts/queues/dead-job.tsx';
+import { WaitingReason } from '../parts/queues/waiting-reason.tsx';
 import { ShortHash } from '../parts/short-hash.tsx';
-import { WaitingReason } from '../parts/waiting-reason.tsx';
 import { links } from '../route.ts';
 
 interface JobPageProps {

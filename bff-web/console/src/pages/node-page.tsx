@@ -4,12 +4,12 @@ import { headsQuery, headsSchema } from '../api/comparison.ts';
 import type { Figures } from '../api/figures.ts';
 import { useQuery } from '../api/use-query.ts';
 import { count, dateAndTime, duration, printable } from '../format.ts';
+import { NodeCharts } from '../parts/charts/node-charts.tsx';
+import { NodeState } from '../parts/cluster/node-table.tsx';
+import { Release } from '../parts/cluster/release.tsx';
 import { DataTable } from '../parts/data-table.tsx';
 import { Facts } from '../parts/facts.tsx';
-import { NodeCharts } from '../parts/node-charts.tsx';
-import { NodeState } from '../parts/node-table.tsx';
 import { Problem } from '../parts/problem.tsx';
-import { Release } from '../parts/release.tsx';
 import { ShortHash } from '../parts/short-hash.tsx';
 import { links } from '../route.ts';
 

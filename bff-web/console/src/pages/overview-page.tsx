@@ -3,15 +3,15 @@ import type { Figures, Service } from '../api/figures.ts';
 import { useMay } from '../api/permissions.ts';
 import type { ClusterNews } from '../api/use-cluster.ts';
 import { counted, printable } from '../format.ts';
-import { Breakers } from '../parts/breakers.tsx';
-import { ClusterCharts } from '../parts/cluster-charts.tsx';
-import { GatewayCharts } from '../parts/gateway-charts.tsx';
-import { Matrix } from '../parts/matrix.tsx';
-import { NodeTable } from '../parts/node-table.tsx';
-import { QueueSummary } from '../parts/queue-summary.tsx';
-import { ServiceTable } from '../parts/service-table.tsx';
-import { TrafficCharts } from '../parts/traffic-charts.tsx';
-import { VerdictBanner } from '../parts/verdict-banner.tsx';
+import { ClusterCharts } from '../parts/charts/cluster-charts.tsx';
+import { GatewayCharts } from '../parts/charts/gateway-charts.tsx';
+import { TrafficCharts } from '../parts/charts/traffic-charts.tsx';
+import { Breakers } from '../parts/cluster/breakers.tsx';
+import { Matrix } from '../parts/cluster/matrix.tsx';
+import { NodeTable } from '../parts/cluster/node-table.tsx';
+import { ServiceTable } from '../parts/cluster/service-table.tsx';
+import { VerdictBanner } from '../parts/cluster/verdict-banner.tsx';
+import { QueueSummary } from '../parts/queues/queue-summary.tsx';
 
 interface OverviewPageProps {
   readonly news: ClusterNews;

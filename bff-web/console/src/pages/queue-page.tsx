@@ -14,12 +14,12 @@ import { usePages } from '../api/use-pages.ts';
 import { usePolledQuery } from '../api/use-polled-query.ts';
 import { count, counted, duration, milliseconds, orDash, printable } from '../format.ts';
 import { ConfirmedAction } from '../parts/confirmed-action.tsx';
-import { DeadLetters } from '../parts/dead-letters.tsx';
 import { Facts } from '../parts/facts.tsx';
-import { GroupBadge } from '../parts/group-table.tsx';
 import { Pager } from '../parts/pager.tsx';
 import { Problem } from '../parts/problem.tsx';
-import { UnsettledMessages } from '../parts/unsettled-messages.tsx';
+import { DeadLetters } from '../parts/queues/dead-letters.tsx';
+import { GroupBadge } from '../parts/queues/group-table.tsx';
+import { UnsettledMessages } from '../parts/queues/unsettled-messages.tsx';
 import { links } from '../route.ts';
 
 /** Shows what a group has to do and why its messages wait. Operators can pause and remove it, and redrive its dead letters. */

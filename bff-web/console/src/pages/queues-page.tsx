@@ -1,9 +1,9 @@
 import { groupsQuery, groupsSchema } from '../api/queues.ts';
 import { usePages } from '../api/use-pages.ts';
 import { usePolledQuery } from '../api/use-polled-query.ts';
-import { GroupTable } from '../parts/group-table.tsx';
 import { Pager } from '../parts/pager.tsx';
 import { Problem } from '../parts/problem.tsx';
+import { GroupTable } from '../parts/queues/group-table.tsx';
 
 /** Lists the groups of all work queues, and how much each has to do. */
 export function QueuesPage() {

@@ -7,11 +7,11 @@ import { usePages } from '../api/use-pages.ts';
 import { useQuery } from '../api/use-query.ts';
 import { useSubscription } from '../api/use-subscription.ts';
 import { printable } from '../format.ts';
-import { FilterForm } from '../parts/filter-form.tsx';
-import { MessageList } from '../parts/message-list.tsx';
+import { FilterForm } from '../parts/messages/filter-form.tsx';
+import { MessageList } from '../parts/messages/message-list.tsx';
+import { PublishForm } from '../parts/messages/publish-form.tsx';
 import { Pager } from '../parts/pager.tsx';
 import { Problem } from '../parts/problem.tsx';
-import { PublishForm } from '../parts/publish-form.tsx';
 
 interface TopicPageProps {
   readonly name: string;

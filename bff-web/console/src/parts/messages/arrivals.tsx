@@ -1,4 +1,4 @@
-import { milliseconds } from '../format.ts';
+import { milliseconds } from '../../format.ts';
 
 interface ArrivalsProps {
   readonly nodes: readonly string[];

@@ -1,8 +1,8 @@
-import { type Cluster, type ClusterNode, lagOf } from '../api/cluster.ts';
-import { type Figures, type NodeUsage, usageIn } from '../api/figures.ts';
-import { bytes, count, counted, duration, orDash } from '../format.ts';
-import { links } from '../route.ts';
-import { type Column, DataTable } from './data-table.tsx';
+import { type Cluster, type ClusterNode, lagOf } from '../../api/cluster.ts';
+import { type Figures, type NodeUsage, usageIn } from '../../api/figures.ts';
+import { bytes, count, counted, duration, orDash } from '../../format.ts';
+import { links } from '../../route.ts';
+import { type Column, DataTable } from '../data-table.tsx';
 import { Release } from './release.tsx';
 
 /** Share of a disk below which its free space is shown as a problem. */

@@ -1,9 +1,9 @@
 import { deadLetterTopic } from '@grapevine/shared/contracts/queue-headers.ts';
-import { ask } from '../api/graphql.ts';
-import { type May, useMay } from '../api/permissions.ts';
-import { discardMutation, discardSchema, redriveOneMutation, redriveOneSchema } from '../api/queues.ts';
-import { shortId } from '../format.ts';
-import { ConfirmedAction } from './confirmed-action.tsx';
+import { ask } from '../../api/graphql.ts';
+import { type May, useMay } from '../../api/permissions.ts';
+import { discardMutation, discardSchema, redriveOneMutation, redriveOneSchema } from '../../api/queues.ts';
+import { shortId } from '../../format.ts';
+import { ConfirmedAction } from '../confirmed-action.tsx';
 
 interface LetterActionsProps {
   readonly group: string;

@@ -1,6 +1,6 @@
 import { useRef, useState } from 'preact/hooks';
-import { ask } from '../api/graphql.ts';
-import { useMay } from '../api/permissions.ts';
+import { ask } from '../../api/graphql.ts';
+import { useMay } from '../../api/permissions.ts';
 import {
   type DeadLetter,
   deadLettersQuery,
@@ -8,18 +8,18 @@ import {
   type QueueGroup,
   redriveMutation,
   redriveSchema,
-} from '../api/queues.ts';
-import { usePages } from '../api/use-pages.ts';
-import { usePolledQuery } from '../api/use-polled-query.ts';
-import { count, counted, dateAndTime, excerpt, printable, shortId } from '../format.ts';
-import { links } from '../route.ts';
-import { ConfirmDialog } from './confirm-dialog.tsx';
-import { type Column, DataTable } from './data-table.tsx';
+} from '../../api/queues.ts';
+import { usePages } from '../../api/use-pages.ts';
+import { usePolledQuery } from '../../api/use-polled-query.ts';
+import { count, counted, dateAndTime, excerpt, printable, shortId } from '../../format.ts';
+import { links } from '../../route.ts';
+import { ConfirmDialog } from '../confirm-dialog.tsx';
+import { type Column, DataTable } from '../data-table.tsx';
+import { Outcome } from '../outcome.tsx';
+import { Pager } from '../pager.tsx';
+import { Problem } from '../problem.tsx';
 import { JobLink } from './job-link.tsx';
 import { LetterActions, mayDiscard, mayRedrive } from './letter-actions.tsx';
-import { Outcome } from './outcome.tsx';
-import { Pager } from './pager.tsx';
-import { Problem } from './problem.tsx';
 
 interface DeadLettersProps {
   readonly group: QueueGroup;

@@ -1,6 +1,6 @@
-import { dateAndTime, printable, time } from '../format.ts';
+import { dateAndTime, printable, time } from '../../format.ts';
+import { Badge } from '../cluster/node-table.tsx';
 import { JobLink } from './job-link.tsx';
-import { Badge } from './node-table.tsx';
 
 interface WaitingReasonProps {
   readonly group: string;

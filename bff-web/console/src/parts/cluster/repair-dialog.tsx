@@ -1,8 +1,8 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { type RepairReport, repairMutation, repairSchema, type SetAsideReport } from '../api/comparison.ts';
-import { type ApiError, apiErrorOf, ask } from '../api/graphql.ts';
-import { count, printable } from '../format.ts';
-import { Problem } from './problem.tsx';
+import { type RepairReport, repairMutation, repairSchema, type SetAsideReport } from '../../api/comparison.ts';
+import { type ApiError, apiErrorOf, ask } from '../../api/graphql.ts';
+import { count, printable } from '../../format.ts';
+import { Problem } from '../problem.tsx';
 
 interface RepairDialogProps {
   readonly origin: string;

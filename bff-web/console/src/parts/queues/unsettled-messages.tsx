@@ -1,6 +1,6 @@
-import type { UnsettledMessage } from '../api/queues.ts';
-import { count, duration, excerpt, orDash, printable } from '../format.ts';
-import { type Column, DataTable } from './data-table.tsx';
+import type { UnsettledMessage } from '../../api/queues.ts';
+import { count, duration, excerpt, orDash, printable } from '../../format.ts';
+import { type Column, DataTable } from '../data-table.tsx';
 import { JobLink } from './job-link.tsx';
 import { WaitingReason } from './waiting-reason.tsx';
 

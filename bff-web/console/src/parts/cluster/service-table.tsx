@@ -1,6 +1,6 @@
-import type { Service } from '../api/figures.ts';
-import { count, dateAndTime, duration, orDash } from '../format.ts';
-import { type Column, DataTable } from './data-table.tsx';
+import type { Service } from '../../api/figures.ts';
+import { count, dateAndTime, duration, orDash } from '../../format.ts';
+import { type Column, DataTable } from '../data-table.tsx';
 import { Badge } from './node-table.tsx';
 import { Release } from './release.tsx';
 

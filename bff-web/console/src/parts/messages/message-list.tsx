@@ -1,6 +1,6 @@
-import type { Message } from '../api/messages.ts';
-import { dateAndTime, excerpt, printable } from '../format.ts';
-import { links } from '../route.ts';
+import type { Message } from '../../api/messages.ts';
+import { dateAndTime, excerpt, printable } from '../../format.ts';
+import { links } from '../../route.ts';
 
 /** Characters of a body to show. */
 const shownCharacters = 400;

@@ -1,11 +1,11 @@
 import { useCallback, useRef, useState } from 'preact/hooks';
-import { type ApiError, apiErrorOf, ask } from '../api/graphql.ts';
-import { publishMutation, publishSchema, seenSchema, seenSubscription } from '../api/messages.ts';
-import { useSubscription } from '../api/use-subscription.ts';
-import { counted } from '../format.ts';
-import { links } from '../route.ts';
+import { type ApiError, apiErrorOf, ask } from '../../api/graphql.ts';
+import { publishMutation, publishSchema, seenSchema, seenSubscription } from '../../api/messages.ts';
+import { useSubscription } from '../../api/use-subscription.ts';
+import { counted } from '../../format.ts';
+import { links } from '../../route.ts';
+import { Problem } from '../problem.tsx';
 import { Arrivals } from './arrivals.tsx';
-import { Problem } from './problem.tsx';
 
 interface PublishFormProps {
   readonly topic: string;

@@ -1,7 +1,7 @@
 import { documents } from '@grapevine/client/documents.ts';
 import { z } from 'zod';
-import { ask } from '../api/graphql.ts';
-import { ConfirmDialog } from './confirm-dialog.tsx';
+import { ask } from '../../api/graphql.ts';
+import { ConfirmDialog } from '../confirm-dialog.tsx';
 
 interface EraseDialogProps {
   readonly id: string;

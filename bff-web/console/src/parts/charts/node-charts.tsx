@@ -1,5 +1,5 @@
-import { type Figures, type NodeUsage, usageIn } from '../api/figures.ts';
-import { bytes } from '../format.ts';
+import { type Figures, type NodeUsage, usageIn } from '../../api/figures.ts';
+import { bytes } from '../../format.ts';
 import { Chart } from './chart.tsx';
 
 const charts: readonly { title: string; note: string; field: keyof Omit<NodeUsage, 'name'> }[] = [

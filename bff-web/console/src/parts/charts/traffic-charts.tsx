@@ -1,5 +1,5 @@
-import type { Figures } from '../api/figures.ts';
-import { brief } from '../format.ts';
+import type { Figures } from '../../api/figures.ts';
+import { brief } from '../../format.ts';
 import { Chart } from './chart.tsx';
 
 /** Charts of the application's messages and jobs. */

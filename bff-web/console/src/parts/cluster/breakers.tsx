@@ -1,4 +1,4 @@
-import type { GatewayFigures } from '../api/figures.ts';
+import type { GatewayFigures } from '../../api/figures.ts';
 
 const tones: Readonly<Record<string, string>> = { closed: 'equal', 'half-open': 'behind', open: 'forked' };
 

@@ -1,13 +1,13 @@
 import { documents } from '@grapevine/client/documents.ts';
 import { deadLetterHeaders, deadLetterTopic } from '@grapevine/shared/contracts/queue-headers.ts';
 import { useEffect, useState } from 'preact/hooks';
-import { type Message, pageSchema } from '../api/messages.ts';
-import { jobSchema } from '../api/queues.ts';
-import { usePolledQuery } from '../api/use-polled-query.ts';
-import { links } from '../route.ts';
+import { type Message, pageSchema } from '../../api/messages.ts';
+import { jobSchema } from '../../api/queues.ts';
+import { usePolledQuery } from '../../api/use-polled-query.ts';
+import { links } from '../../route.ts';
+import { Outcome } from '../outcome.tsx';
+import { Problem } from '../problem.tsx';
 import { LetterActions } from './letter-actions.tsx';
-import { Outcome } from './outcome.tsx';
-import { Problem } from './problem.tsx';
 
 interface DeadJobProps {
   readonly group: string;

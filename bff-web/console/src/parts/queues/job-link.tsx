@@ -1,5 +1,5 @@
-import { shortId } from '../format.ts';
-import { links } from '../route.ts';
+import { shortId } from '../../format.ts';
+import { links } from '../../route.ts';
 
 export function JobLink({ group, id }: { readonly group: string; readonly id: string }) {
   return (

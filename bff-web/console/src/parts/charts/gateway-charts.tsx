@@ -1,5 +1,5 @@
-import type { Figures, GatewayFigures } from '../api/figures.ts';
-import { brief, milliseconds, percent } from '../format.ts';
+import type { Figures, GatewayFigures } from '../../api/figures.ts';
+import { brief, milliseconds, percent } from '../../format.ts';
 import { Chart, type Line } from './chart.tsx';
 
 const colours = ['--line-1', '--line-2', '--line-3', '--line-4', '--line-5'];

@@ -1,4 +1,4 @@
-import type { MessageFilter } from '../api/messages.ts';
+import type { MessageFilter } from '../../api/messages.ts';
 
 /** Asks for the conditions that messages must match. Calls `onChange` with undefined if there are none. */
 export function FilterForm({ onChange }: { readonly onChange: (filter: MessageFilter | undefined) => void }) {

@@ -1,5 +1,5 @@
-import type { Figures } from '../api/figures.ts';
-import { brief, bytes, milliseconds, percent } from '../format.ts';
+import type { Figures } from '../../api/figures.ts';
+import { brief, bytes, milliseconds, percent } from '../../format.ts';
 import { Chart } from './chart.tsx';
 
 /** Charts of the replication between the nodes. */

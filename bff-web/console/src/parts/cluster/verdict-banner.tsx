@@ -1,6 +1,6 @@
 import { useEffect, useState } from 'preact/hooks';
-import { type Cluster, lagOf } from '../api/cluster.ts';
-import { count, counted, duration, time } from '../format.ts';
+import { type Cluster, lagOf } from '../../api/cluster.ts';
+import { count, counted, duration, time } from '../../format.ts';
 
 interface VerdictBannerProps {
   readonly cluster: Cluster;

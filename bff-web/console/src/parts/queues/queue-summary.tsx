@@ -1,8 +1,8 @@
-import { needsAttention } from '../api/group-state.ts';
-import { groupsQuery, groupsSchema, type QueueGroup } from '../api/queues.ts';
-import { usePolledQuery } from '../api/use-polled-query.ts';
-import { counted, printable } from '../format.ts';
-import { links } from '../route.ts';
+import { needsAttention } from '../../api/group-state.ts';
+import { groupsQuery, groupsSchema, type QueueGroup } from '../../api/queues.ts';
+import { usePolledQuery } from '../../api/use-polled-query.ts';
+import { counted, printable } from '../../format.ts';
+import { links } from '../../route.ts';
 import { GroupTable } from './group-table.tsx';
 
 /** More rows would push the rest of the overview off the screen. */

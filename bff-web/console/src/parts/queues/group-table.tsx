@@ -1,9 +1,9 @@
-import { type GroupState, stateOf } from '../api/group-state.ts';
-import type { QueueGroup } from '../api/queues.ts';
-import { count, duration, orDash, printable } from '../format.ts';
-import { links } from '../route.ts';
-import { type Column, DataTable } from './data-table.tsx';
-import { Badge } from './node-table.tsx';
+import { type GroupState, stateOf } from '../../api/group-state.ts';
+import type { QueueGroup } from '../../api/queues.ts';
+import { count, duration, orDash, printable } from '../../format.ts';
+import { links } from '../../route.ts';
+import { Badge } from '../cluster/node-table.tsx';
+import { type Column, DataTable } from '../data-table.tsx';
 
 /** Lists groups with their state, their backlog and their workers. */
 export function GroupTable({ groups }: { readonly groups: readonly QueueGroup[] }) {

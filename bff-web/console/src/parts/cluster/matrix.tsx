@@ -1,6 +1,6 @@
-import { type Cluster, type Pair, pairOf } from '../api/cluster.ts';
-import { count } from '../format.ts';
-import { links } from '../route.ts';
+import { type Cluster, type Pair, pairOf } from '../../api/cluster.ts';
+import { count } from '../../format.ts';
+import { links } from '../../route.ts';
 
 /** Shows the state of every node compared with every other one. */
 export function Matrix({ cluster }: { readonly cluster: Cluster }) {
