@@ -30,15 +30,15 @@ x-bff: &bff
 services:
   node-1:
     <<: *node
-    environment: {GRAPEVINE_NODE__NAME: node-1}
+    environment: {GRAPEVINE_NODE__NAME: node-1, GRAPEVINE_NODE__QUEUES__VOTERS: &voters '[node-1, node-2, node-3]'}
     volumes: ['node-1:/data']
   node-2:
     <<: *node
-    environment: {GRAPEVINE_NODE__NAME: node-2}
+    environment: {GRAPEVINE_NODE__NAME: node-2, GRAPEVINE_NODE__QUEUES__VOTERS: *voters}
     volumes: ['node-2:/data']
   node-3:
     <<: *node
-    environment: {GRAPEVINE_NODE__NAME: node-3}
+    environment: {GRAPEVINE_NODE__NAME: node-3, GRAPEVINE_NODE__QUEUES__VOTERS: *voters}
     volumes: ['node-3:/data']
   bff-web:
     <<: *bff

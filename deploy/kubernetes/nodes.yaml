@@ -59,6 +59,9 @@ spec:
             # node-0, node-1, …: a node keeps its name and its volume.
             - name: GRAPEVINE_NODE__NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            # Work queues need a majority of these nodes.
+            - name: GRAPEVINE_NODE__QUEUES__VOTERS
+              value: '[node-0, node-1, node-2]'
           ports:
             - {name: http, containerPort: 7101}
             - {name: gossip, containerPort: 7201, protocol: UDP}

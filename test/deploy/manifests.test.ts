@@ -74,6 +74,16 @@ test('Compose runs the services of Kubernetes, with the same files', () => {
   assert.deepEqual(new Set(Object.values(compose.services).map(({ command }) => command[0])).size, containers.length);
 });
 
+test('the three nodes are the voters, without which work queues, webhooks and the bridge do not work', () => {
+  const voters = 'GRAPEVINE_NODE__QUEUES__VOTERS';
+  const nodes = Object.values(compose.services).filter(({ command }) => command[0] === 'node');
+  const names = nodes.map(({ environment }) => environment?.['GRAPEVINE_NODE__NAME']);
+  for (const { environment } of nodes) assert.deepEqual(parse(environment?.[voters] ?? ''), names);
+  // Pods of a StatefulSet are numbered from 0.
+  const onKubernetes = readContainers()[0]?.env?.find(({ name }) => name === voters)?.value;
+  assert.deepEqual(parse(onKubernetes ?? ''), ['node-0', 'node-1', 'node-2']);
+});
+
 test('Compose reads the keys from where the documented command writes them', async () => {
   await using folder = await temporaryFolder();
   const command = /^bin\/grapevine\.js (init .*?) +#/m.exec(read('docs/deployment.md'))?.[1] ?? '';

@@ -97,8 +97,8 @@ test('the services on Kubernetes form a cluster with the keys of `grapevine init
       await mkdir(config);
       await copyFile(join(root, 'deploy/kubernetes/grapevine.yaml'), join(config, 'grapevine.yaml'));
       for (const file of files) await copyFile(join(deployment, 'secrets', file), join(config, file));
-      // The only variable is the name of the pod.
-      const variables = Object.fromEntries(env.map((variable) => [variable.name, `${name}-0`]));
+      // The only variable without a value is the name of the pod.
+      const variables = Object.fromEntries(env.map((variable) => [variable.name, variable.value ?? `${name}-0`]));
       const service = startService(
         name,
         args.map((arg) => (arg === '/etc/grapevine' ? config : arg)),
