@@ -232,7 +232,7 @@ const node = z
     httpPort: port.min(1).default(7_101).describe('Port for BFFs, peers that catch up, health checks and metrics.'),
     udpPort: port.min(1).default(7_201).describe('Port for gossip.'),
     tls: tls.describe(
-      'Serves HTTPS only, and only to callers with a certificate from an authority in `caFile`. The node also presents its certificate to peers. The files are reloaded when they change.',
+      'Serves HTTPS only, and the API only to callers with a certificate from an authority in `caFile`; health checks and metrics need none. The node also presents its certificate to peers. The files are reloaded when they change.',
     ),
     dataDir: file
       .default('data/node-1')
