@@ -11,9 +11,10 @@ test('every feature of the comparison names an existing test', () => {
     .filter((line) => /^\| [^-|]/.test(line));
   assert.ok(rows.length > 25);
   for (const row of rows) {
-    const [, feature = '', ours = ''] = row.split('|').map((cell) => cell.trim());
-    assert.equal(row.split('|').length, 11, feature);
-    const files = [...ours.matchAll(/\]\(\.\.\/([^)]+)\)/g)].map(([, file]) => file ?? '');
+    const cells = row.split('|').map((cell) => cell.trim());
+    const [feature, ours = ''] = [cells[1], cells.at(-2)];
+    assert.equal(cells.length, 12, feature);
+    const files = [...ours.matchAll(/`([^`]+)`/g)].map(([, file]) => file ?? '');
     assert.ok(files.length > 0, `${feature}: ${ours}`);
     for (const file of files)
       assert.ok(file.endsWith('.test.ts') && existsSync(join(root, file)), `${feature}: ${file}`);
