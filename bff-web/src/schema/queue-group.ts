@@ -1,7 +1,7 @@
 import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
 import type { ClusterClient } from '@grapevine/shared/cluster-client/cluster-client.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
-import type { Group, GroupActivity, ListPart, RateLimit } from '@grapevine/shared/contracts/queue-api.ts';
+import type { Group, GroupActivity, ListPart, RateLimit, WorkerReport } from '@grapevine/shared/contracts/queue-api.ts';
 import { groupNameSchema } from '@grapevine/shared/contracts/queue-api.ts';
 import { parseInput } from '@grapevine/shared/http/parse.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
@@ -14,6 +14,17 @@ const RateLimitType = builder.objectRef<RateLimit>('RateLimit').implement({
   fields: (t) => ({ jobs: t.exposeInt('jobs'), perMs: t.exposeInt('perMs') }),
 });
 
+const QueueWorkerType = builder.objectRef<WorkerReport>('QueueWorker').implement({
+  description: 'The workers of a group that have the same principal.',
+  fields: (t) => ({
+    principal: t.exposeString('principal'),
+    waiting: t.exposeInt('waiting', { description: 'Requests that wait for jobs.' }),
+    idleMs: t.exposeFloat('idleMs', { description: 'Time since the last request; 0 while one waits.' }),
+    doneLastMinute: t.exposeInt('doneLastMinute'),
+    failedLastMinute: t.exposeInt('failedLastMinute', { description: 'Attempts that they reported as failed.' }),
+  }),
+});
+
 const GroupActivityType = builder.objectRef<GroupActivity>('GroupActivity').implement({
   description: 'What the workers of a group have done at its present owner.',
   fields: (t) => ({
@@ -22,9 +33,13 @@ const GroupActivityType = builder.objectRef<GroupActivity>('GroupActivity').impl
     }),
     idleMs: t.exposeFloat('idleMs', {
       nullable: true,
-      description: 'Time since the last request for jobs or settlement; null if the owner has seen none.',
+      description: 'Time since the last request of a worker; null if the owner has seen none.',
     }),
     doneLastMinute: t.exposeInt('doneLastMinute', { description: 'Jobs that workers have completed.' }),
+    workers: t.expose('workers', {
+      type: [QueueWorkerType],
+      description: 'The 20 with the newest requests, newest first.',
+    }),
   }),
 });
 
@@ -79,7 +94,7 @@ export const QueueGroupType = builder.objectRef<Group>('QueueGroup').implement({
     retrying: t.exposeInt('retrying', { description: 'Messages that failed and will be tried again.' }),
     deadLetters: t.expose('deadLetters', {
       type: 'BigInt',
-      description: 'Messages that failed for good and were not repeated since.',
+      description: 'Messages that failed for good and were not redriven or discarded.',
     }),
   }),
 });

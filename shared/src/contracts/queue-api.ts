@@ -159,13 +159,27 @@ export const waitingMessageSchema = z.object({
 });
 export type WaitingMessage = z.infer<typeof waitingMessageSchema>;
 
+/** The workers of a group that have the same principal. */
+const workerReportSchema = z.object({
+  principal: z.string(),
+  /** Requests that wait for jobs. */
+  waiting: count,
+  /** Time since the last request; 0 while one waits. */
+  idleMs: z.number(),
+  doneLastMinute: count,
+  failedLastMinute: count,
+});
+export type WorkerReport = z.infer<typeof workerReportSchema>;
+
 /** What the workers of a group have done at its present owner. */
 const groupActivitySchema = z.object({
   /** Requests that wait for jobs. An idle worker has one. */
   waitingWorkers: count,
-  /** Time since the last request for jobs or settlement; null if the owner has seen none. */
+  /** Time since the last request of a worker; null if the owner has seen none. */
   idleMs: z.number().nullable(),
   doneLastMinute: count,
+  /** Those with the newest requests, newest first. */
+  workers: z.array(workerReportSchema),
 });
 export type GroupActivity = z.infer<typeof groupActivitySchema>;
 
@@ -189,7 +203,7 @@ export const groupSummarySchema = z.object({
   oldestMs: z.number().nullable(),
   /** Messages that failed and will be tried again. */
   retrying: count,
-  /** Messages that failed for good and were not repeated since. */
+  /** Messages that failed for good and were not redriven or discarded. */
   deadLetters: count,
   /** Messages that workers have. Only the owner knows; null if this is another node. */
   inFlight: count.nullable(),

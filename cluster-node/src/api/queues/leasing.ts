@@ -13,13 +13,13 @@ export async function leaseFor(
   group: string,
   wait: LeaseWait,
 ): Promise<LeaseResponse> {
-  const response = await queues.lease(group, wait);
+  const response = await queues.lease(group, wait, identity.subject);
   const topics = response.jobs.map(({ message }) => message.topic);
   try {
     requireGroupAccess(identity, group, topics);
   } catch (error) {
     const settlements = response.jobs.map(({ receipt }) => ({ receipt, outcome: 'release' }) as const);
-    await queues.settle(group, { settlements });
+    await queues.settle(group, { settlements }, identity.subject);
     throw error;
   }
   return response;
@@ -33,7 +33,7 @@ export async function workFor(
   settlements: SettleRequest,
   wait: LeaseWait,
 ): Promise<WorkResponse> {
-  const { results } = await queues.settle(group, settlements);
+  const { results } = await queues.settle(group, settlements, identity.subject);
   // The worker has to learn what was settled. Its next request reports the error if that persists.
   const { jobs } = await leaseFor(queues, identity, group, wait).catch(() => ({ jobs: [] }));
   return { results, jobs };

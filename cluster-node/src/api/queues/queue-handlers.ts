@@ -31,8 +31,8 @@ export function queueHandlers(
     lease: inGroup(({ group, count, waitMs }, exchange) =>
       leaseFor(queues, exchange.identity, group, { count, waitMs, ...senderOf(exchange) }),
     ),
-    settle: inGroup(({ group, settlements }) => queues.settle(group, { settlements })),
-    extend: inGroup(({ group, receipts }) => queues.extend(group, receipts)),
+    settle: inGroup(({ group, settlements }, { identity }) => queues.settle(group, { settlements }, identity.subject)),
+    extend: inGroup(({ group, receipts }, { identity }) => queues.extend(group, receipts, identity.subject)),
     reportProgress: inGroup(({ group, reports }) => queues.reportProgress(group, { reports })),
     readJobs: async ({ group, ids }, { identity }) => ({
       jobs: await queues.readJobs(group, ids, jobAccess(identity, group)),

@@ -62,9 +62,10 @@ export interface QueueService {
    * defined, unless it exists. Waits a little for a node that is starting.
    */
   topicsOf(group: string, ifNew?: readonly string[]): Promise<readonly string[]>;
-  lease(group: string, wait: LeaseWait): Promise<LeaseResponse>;
-  settle(group: string, request: SettleRequest): Promise<SettleResponse>;
-  extend(group: string, receipts: readonly string[]): Promise<ExtendResponse>;
+  /** `principal` names the worker in the reports of the group, also in the next two methods. */
+  lease(group: string, wait: LeaseWait, principal: string): Promise<LeaseResponse>;
+  settle(group: string, request: SettleRequest, principal: string): Promise<SettleResponse>;
+  extend(group: string, receipts: readonly string[], principal: string): Promise<ExtendResponse>;
   reportProgress(group: string, request: ProgressRequest): Promise<void>;
   /** Returns a status for each id. Only results that every later owner shows too are returned. */
   readJobs(group: string, ids: readonly string[], isVisible: JobFilter): Promise<JobStatus[]>;

@@ -1,68 +1,113 @@
-import type { GroupActivity } from '@grapevine/shared/contracts/queue-api.ts';
+import type { GroupActivity, WorkerReport } from '@grapevine/shared/contracts/queue-api.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 
-interface Activity {
-  waiting: number;
-  lastMs: number;
-  /** Jobs that were done in each second of the last minute in which there were any, oldest first. */
-  readonly seconds: { readonly second: number; done: number }[];
+/** Attempts that ended with success, and with a failure. */
+export interface Attempts {
+  done: number;
+  failed: number;
 }
 
-/** Workers can name any number of groups. Beyond this limit, the one that was named first is forgotten. */
-const maxGroups = 10_000;
+/** All workers of one group that have the same principal. Requests do not tell them apart. */
+interface Worker {
+  readonly group: string;
+  readonly principal: string;
+  waiting: number;
+  lastMs: number;
+  /** The attempts of each second of the last minute in which there were any, oldest first. */
+  readonly seconds: (Attempts & { readonly second: number })[];
+}
+
+/** Any number of principals can name any number of groups. Beyond this limit, the worker with the oldest request is forgotten. */
+const maxWorkers = 10_000;
+/** Workers that the report of a group names, so that a list of 100 groups stays small. Its totals include the others. */
+const maxReported = 20;
 const keptSeconds = 60;
 
-/** Observes the requests of workers at this node, so that operators see whether a group has any, and how fast they are. */
+/** Observes the requests of workers at this node, so that operators see who works on a group, and how fast. */
 export class WorkerActivity {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
-  readonly #groups = new Map<string, Activity>();
+  /** By group and principal. */
+  readonly #groups = new Map<string, Map<string, Worker>>();
+  readonly #byLastRequest = new Set<Worker>();
 
   constructor(clock: Pick<Clock, 'monotonicMs'>) {
     this.#clock = clock;
   }
 
   /** Counts a worker as waiting until `request` settles, and returns its result. */
-  async waitFor<Result>(group: string, request: Promise<Result>): Promise<Result> {
-    const activity = this.#touch(group);
-    activity.waiting++;
+  async waitFor<Result>(group: string, principal: string, request: Promise<Result>): Promise<Result> {
+    const worker = this.#touch(group, principal);
+    worker.waiting++;
     try {
       return await request;
     } finally {
-      activity.waiting--;
-      activity.lastMs = this.#clock.monotonicMs();
+      worker.waiting--;
+      worker.lastMs = this.#clock.monotonicMs();
     }
   }
 
-  /** A worker has settled jobs, `done` of them with success. */
-  noteSettlement(group: string, done: number): void {
-    const { seconds, lastMs } = this.#touch(group);
+  noteExtension(group: string, principal: string): void {
+    this.#touch(group, principal);
+  }
+
+  noteSettlement(group: string, principal: string, { done, failed }: Attempts): void {
+    const { seconds, lastMs } = this.#touch(group, principal);
     const second = Math.floor(lastMs / 1_000);
     const newest = seconds.at(-1);
-    if (newest?.second === second) newest.done += done;
-    else if (seconds.push({ second, done }) > keptSeconds) seconds.shift();
+    if (newest?.second === second) {
+      newest.done += done;
+      newest.failed += failed;
+    } else if (seconds.push({ second, done, failed }) > keptSeconds) seconds.shift();
   }
 
   of(group: string): GroupActivity {
-    const activity = this.#groups.get(group);
-    if (activity === undefined) return { waitingWorkers: 0, idleMs: null, doneLastMinute: 0 };
     const nowMs = this.#clock.monotonicMs();
-    const recent = activity.seconds.filter(({ second }) => second > nowMs / 1_000 - keptSeconds);
+    const workers = [...(this.#groups.get(group)?.values() ?? [])]
+      .map((worker) => reportOf(worker, nowMs))
+      .sort((a, b) => a.idleMs - b.idleMs);
     return {
-      waitingWorkers: activity.waiting,
-      idleMs: activity.waiting > 0 ? 0 : Math.round(nowMs - activity.lastMs),
-      doneLastMinute: recent.reduce((sum, { done }) => sum + done, 0),
+      waitingWorkers: sum(workers, 'waiting'),
+      idleMs: workers[0]?.idleMs ?? null,
+      doneLastMinute: sum(workers, 'doneLastMinute'),
+      workers: workers.slice(0, maxReported),
     };
   }
 
-  #touch(group: string): Activity {
-    let activity = this.#groups.get(group);
-    if (activity === undefined) {
-      const [first = ''] = this.#groups.keys();
-      if (this.#groups.size === maxGroups) this.#groups.delete(first);
-      activity = { waiting: 0, lastMs: 0, seconds: [] };
-      this.#groups.set(group, activity);
-    }
-    activity.lastMs = this.#clock.monotonicMs();
-    return activity;
+  #touch(group: string, principal: string): Worker {
+    const worker = this.#groups.get(group)?.get(principal) ?? this.#add(group, principal);
+    worker.lastMs = this.#clock.monotonicMs();
+    this.#byLastRequest.delete(worker);
+    this.#byLastRequest.add(worker);
+    return worker;
   }
+
+  #add(group: string, principal: string): Worker {
+    const [oldest] = this.#byLastRequest;
+    if (oldest !== undefined && this.#byLastRequest.size === maxWorkers) this.#forget(oldest);
+    const worker = { group, principal, waiting: 0, lastMs: 0, seconds: [] };
+    this.#groups.set(group, (this.#groups.get(group) ?? new Map()).set(principal, worker));
+    return worker;
+  }
+
+  #forget(worker: Worker): void {
+    this.#byLastRequest.delete(worker);
+    const ofGroup = this.#groups.get(worker.group);
+    ofGroup?.delete(worker.principal);
+    if (ofGroup?.size === 0) this.#groups.delete(worker.group);
+  }
+}
+
+function reportOf({ principal, waiting, lastMs, seconds }: Worker, nowMs: number): WorkerReport {
+  const recent = seconds.filter(({ second }) => second > nowMs / 1_000 - keptSeconds);
+  return {
+    principal,
+    waiting,
+    idleMs: waiting > 0 ? 0 : Math.round(nowMs - lastMs),
+    doneLastMinute: sum(recent, 'done'),
+    failedLastMinute: sum(recent, 'failed'),
+  };
+}
+
+function sum<Field extends string>(items: readonly Record<Field, number>[], field: Field): number {
+  return items.reduce((total, item) => total + item[field], 0);
 }

@@ -35,7 +35,7 @@ import type { GroupFilter, JobControl, JobFilter, LeaseWait, QueueService } from
 import { fencingToken, parseReceipt, receiptText } from './receipts.ts';
 import { SettlementBatches } from './settlement-batches.ts';
 import type { Vote, VoteQuestion } from './voters.ts';
-import { WorkerActivity } from './worker-activity.ts';
+import { type Attempts, WorkerActivity } from './worker-activity.ts';
 
 export interface WorkerRequestsParts extends JobMessagesParts {
   readonly driver: QueueDriver;
@@ -102,14 +102,14 @@ export class WorkerRequests implements QueueService {
     return (exists ? undefined : ifNew) ?? state?.rules.topics ?? [group];
   }
 
-  async lease(group: string, { count, waitMs, signal, call }: LeaseWait): Promise<LeaseResponse> {
+  async lease(group: string, { count, waitMs, signal, call }: LeaseWait, principal: string): Promise<LeaseResponse> {
     const deadlineMs = performance.now() + waitMs;
     const leftMs = (): number => Math.max(0, deadlineMs - performance.now());
     const signals = [signal, this.#stop.signal];
     for (;;) {
       const timeoutMs = (): number => (this.#parts.driver.isWorthWaiting(group) ? leftMs() : 0);
       const request = (): QueueRequest => ({ type: 'lease', group, count, timeoutMs: timeoutMs(), call });
-      const response = await this.#activity.waitFor(group, this.#request(request, waitMs, signals));
+      const response = await this.#activity.waitFor(group, principal, this.#request(request, waitMs, signals));
       const deliveries = response.type === 'leased' ? response.deliveries : [];
       this.#parts.driver.jobChanges.noteJobs(group, deliveries);
       const topics = this.#parts.driver.queues.state(group)?.rules.topics ?? [];
@@ -126,15 +126,15 @@ export class WorkerRequests implements QueueService {
     }
   }
 
-  async settle(group: string, { settlements }: SettleRequest): Promise<SettleResponse> {
+  async settle(group: string, { settlements }: SettleRequest, principal: string): Promise<SettleResponse> {
     const parsed = settlements.map((one) => ({ receipt: parseReceipt(one.receipt), outcome: outcomeOf(one) }));
     const results = await this.#settlements.settle(group, parsed);
-    const done = settlements.filter(({ outcome }, i) => outcome === 'done' && results[i] === 'settled');
-    this.#activity.noteSettlement(group, done.length);
+    this.#activity.noteSettlement(group, principal, attemptsIn(settlements, results));
     return { results };
   }
 
-  async extend(group: string, receipts: readonly string[]): Promise<ExtendResponse> {
+  async extend(group: string, receipts: readonly string[], principal: string): Promise<ExtendResponse> {
+    this.#activity.noteExtension(group, principal);
     const response = await this.#confirmed({ type: 'extend', group, receipts: receipts.map(parseReceipt) });
     return { leaseMs: response.type === 'extended' ? [...response.leaseMs] : [] };
   }
@@ -371,6 +371,17 @@ function outcomeOf(settlement: SettleRequest['settlements'][number]): Outcome {
   const { outcome: kind, reason } = settlement;
   if (kind === 'reject') return { kind, reason };
   return { kind, reason, delayMs: settlement.delayMs, isPostponed: settlement.postpone === true };
+}
+
+/** A job that is released or postponed has not failed. */
+function attemptsIn(settlements: SettleRequest['settlements'], results: SettleResponse['results']): Attempts {
+  const attempts = { done: 0, failed: 0 };
+  settlements.forEach((one, i) => {
+    if (results[i] !== 'settled') return;
+    if (one.outcome === 'done') attempts.done++;
+    else if (one.outcome === 'reject' || (one.outcome === 'retry' && one.postpone !== true)) attempts.failed++;
+  });
+  return attempts;
 }
 
 function notOwner(group: string, owner: string): GrapevineError {
