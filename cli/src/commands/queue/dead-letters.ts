@@ -39,7 +39,7 @@ const shownBody = 40;
 export function addDead(queue: Command, context: Context): void {
   const command = queue
     .command('dead')
-    .description('List messages that failed for good and were not repeated since, with the reason.')
+    .description('List messages that failed for good and were not redriven or discarded, with the reason.')
     .argument('<group>', groupHelp)
     .option('--limit <count>', 'most messages to show (default: 20)', wholeNumber(1, limits.pageSize))
     .option('--json', 'print [{"id", "reason", "attempts", "body", …}, …]')
@@ -87,23 +87,25 @@ Examples:
     }
     const left = new Set<string>();
     let count = 0;
+    // Jobs that fail again return to the list, so the command ends after as many as there were at first.
+    let total: number | undefined;
     for (;;) {
       const { redriven, refused, remaining } = await client.post(redriveSchema, `${pathOf(group)}/redrive`, {});
       count += redriven;
+      total ??= redriven + remaining;
       const news = refused.filter(({ id }) => !left.has(id));
       for (const { id, detail } of news) {
         left.add(id);
         context.stderr.write(`${id} stays: ${printableLine(detail)}\n`);
       }
-      if (remaining > 0 && (redriven > 0 || news.length > 0)) continue;
+      if (remaining > 0 && count < total && (redriven > 0 || news.length > 0)) continue;
       if (count === 0 && remaining === 0) {
         await requireGroup(client, group);
         return void context.stdout.write('There are no dead letters.\n');
       }
       context.stdout.write(`Published ${count === 1 ? 'one message' : `${count} messages`} once more.\n`);
       if (remaining === 0) return;
-      const hint =
-        left.size === 0 ? ' Try again in some seconds: letters wait after another redrive has tried them.' : '';
+      const hint = left.size === 0 ? whyLeft(count >= total) : '';
       throw new CommandError(
         `${remaining === 1 ? 'one dead letter is' : `${remaining} dead letters are`} left.${hint}`,
       );
@@ -114,7 +116,7 @@ Examples:
 export function addDiscard(queue: Command, context: Context): void {
   const command = queue
     .command('discard')
-    .description('Take a dead letter off the list without repeating it.')
+    .description('Take a dead letter off the list without redriving it.')
     .argument('<group>', groupHelp)
     .argument('<id>', 'the id of the dead letter, as `queue dead` shows it', messageId)
     .addHelpText(
@@ -130,4 +132,11 @@ Example:
     await client.delete(`${pathOf(group)}/dead-letters/${id}`);
     context.stdout.write('Discarded the dead letter.\n');
   });
+}
+
+/** Explains dead letters that are left although none was refused. */
+function whyLeft(areNew: boolean): string {
+  return areNew
+    ? ' Jobs have failed while this command ran.'
+    : ' Try again in some seconds: letters wait after another redrive has tried them.';
 }

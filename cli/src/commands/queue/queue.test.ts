@@ -144,7 +144,17 @@ test('lists dead letters', async () => {
   assert.equal(requests[0]?.path, '/mobile/v1/queues/invoices/dead-letters?limit=5');
 });
 
-test('repeats dead letters until none is left that can be published', async () => {
+test('a redrive ends although its jobs fail again', async () => {
+  const again = { redriven: 2, refused: [], remaining: 2 };
+  const { code, stderr, requests } = await queue(['redrive', 'invoices'], again, again, again, {
+    ...again,
+    remaining: 0,
+  });
+  assert.deepEqual([code, requests.length], [1, 2]);
+  assert.match(stderr, /2 dead letters are left\. Jobs have failed while/);
+});
+
+test('redrives dead letters until none is left that can be published', async () => {
   const done = await queue(
     ['redrive', 'invoices'],
     { redriven: 100, refused: [], remaining: 1 },
