@@ -60,7 +60,7 @@ export const deadLetterEndpoints = [
     tag: 'queues',
     summary: 'List dead letters',
     description:
-      'Messages that failed for good and were not repeated since, oldest first. They are in the topic with the name of the group, followed by `.dead`, which needs the same permissions as the group.',
+      'Messages that failed for good and were not redriven or discarded, oldest first. They are in the topic with the name of the group, followed by `.dead`, which needs the same permissions as the group.',
     scope: operations.inspectGroup.scope,
     parameters: [groupParameter, ifNoneMatch],
     query: queueQuerySchema,
@@ -76,9 +76,9 @@ export const deadLetterEndpoints = [
     path: '/queues/{group}/redrive',
     id: 'redriveDeadLetters',
     tag: 'queues',
-    summary: 'Repeat dead letters',
+    summary: 'Redrive dead letters',
     description:
-      'Publishes the oldest dead letters to their topics once more, up to 100; repeat it while `redriven` is not 0. Other groups that read these topics skip them. Also requires `messages:write`.',
+      'Publishes the oldest dead letters to their topics once more, up to 100; call it again while `redriven` is not 0. Other groups that read these topics skip them. Also requires `messages:write`.',
     scope: operations.lease.scope,
     parameters: [groupParameter],
     responses: [
@@ -100,7 +100,7 @@ export const deadLetterEndpoints = [
     path: '/queues/{group}/dead-letters/{id}/redrive',
     id: 'redriveDeadLetter',
     tag: 'queues',
-    summary: 'Repeat one dead letter',
+    summary: 'Redrive one dead letter',
     description:
       'Publishes a dead letter to its topic once more, for this group only. If that is refused, the letter stays. Also requires `messages:write`.',
     scope: operations.leaseDeadLetter.scope,
@@ -124,7 +124,7 @@ export const deadLetterEndpoints = [
     id: 'discardDeadLetter',
     tag: 'queues',
     summary: 'Discard one dead letter',
-    description: 'Takes a dead letter off the list without repeating it. Its message stays until it is erased.',
+    description: 'Takes a dead letter off the list without redriving it. Its message stays until it is erased.',
     scope: operations.leaseDeadLetter.scope,
     parameters: [groupParameter, letterParameter],
     responses: [{ status: 204, description: 'The dead letter is discarded.', headers: [] }],

@@ -94,7 +94,7 @@ const groupSchema = z.object({
     .nullable()
     .describe('Messages that workers have. Null in lists if another node than the one that responded knows it.'),
   retrying: size.describe('Messages that failed and will be tried again.'),
-  deadLetters: size.describe('Messages that failed for good and were not repeated since.'),
+  deadLetters: size.describe('Messages that failed for good and were not redriven or discarded.'),
 });
 const groupListSchema = z.object({ items: z.array(groupSchema), next });
 

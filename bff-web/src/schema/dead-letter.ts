@@ -29,7 +29,7 @@ const DeadLetterType = builder.objectRef<DeadLetter>('DeadLetter').implement({
 });
 
 const DeadLetterPageType = builder.objectRef<DeadLetterList>('DeadLetterPage').implement({
-  description: 'Dead letters that were not repeated since, oldest first.',
+  description: 'Dead letters that were not redriven or discarded, oldest first.',
   fields: (t) => ({
     nodes: t.field({ type: [DeadLetterType], resolve: ({ items }) => [...items] }),
     pageInfo: t.field({ type: builder.pageInfoRef(), resolve: ({ next }) => pageInfoOf(next) }),
@@ -72,7 +72,7 @@ builder.mutationField('redriveDeadLetters', (t) =>
   t.field({
     type: RedrivePayloadType,
     description:
-      'Publishes the oldest dead letters of a group to their topics once more, up to 100; repeat it while `redriven` is not 0. Other groups that read these topics skip them. Also requires `messages:write`.',
+      'Publishes the oldest dead letters of a group to their topics once more, up to 100; call it again while `redriven` is not 0. Other groups that read these topics skip them. Also requires `messages:write`.',
     args: { group: t.arg.string({ required: true }) },
     extensions: { ...queueRules, cost: 100 },
     resolve: async (_root, { group }, { cluster, caller }) => redrive(cluster, caller, groupOf(group)),
@@ -93,7 +93,7 @@ builder.mutationField('redriveDeadLetter', (t) =>
 builder.mutationField('discardDeadLetter', (t) =>
   t.id({
     description:
-      'Takes a dead letter off the list without repeating it, and returns its id. Its message stays until it is erased.',
+      'Takes a dead letter off the list without redriving it, and returns its id. Its message stays until it is erased.',
     args: { group: t.arg.string({ required: true }), id: t.arg.id({ required: true }) },
     extensions: { ...queueRules, cost: 20 },
     resolve: async (_root, { group, id }, { cluster, caller }) => {

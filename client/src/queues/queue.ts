@@ -81,7 +81,7 @@ export interface GroupReport {
   readonly oldest: Date | undefined;
   /** Messages that failed and will be tried again. */
   readonly retrying: number;
-  /** Messages that failed for good and were not repeated since. */
+  /** Messages that failed for good and were not redriven or discarded. */
   readonly deadLetters: number;
 }
 
@@ -167,20 +167,20 @@ export class Queue {
     await this.#call('Replay', { fromMs: msOf(since) });
   }
 
-  /** Returns up to `limit` (default 20, at most 100) jobs that failed for good and were not repeated or discarded since. */
+  /** Returns up to `limit` (default 20, at most 100) jobs that failed for good and were not redriven or discarded. */
   async deadLetters(
     part: { readonly limit?: number; readonly after?: string | undefined } = {},
   ): Promise<DeadLetterPage> {
     return deadLetterPageFrom((await this.#call('ListDeadLetters', part)) as DeadLetterPageData);
   }
 
-  /** Publishes one dead letter once more, and returns the new job. Throws `NOT_FOUND` if it was repeated or discarded before. */
+  /** Publishes one dead letter once more, and returns the new job. Throws `NOT_FOUND` if it was redriven or discarded before. */
   async redrive<Result = unknown, Progress = unknown>(letterId: string): Promise<JobHandle<Result, Progress>> {
     const { id } = (await this.#call('RedriveDeadLetter', { id: letterId })) as { readonly id: string };
     return this.job(id);
   }
 
-  /** Takes one dead letter off the list without repeating it. Throws like `redrive`. */
+  /** Takes one dead letter off the list without redriving it. Throws like `redrive`. */
   async discard(letterId: string): Promise<void> {
     await this.#call('DiscardDeadLetter', { id: letterId });
   }

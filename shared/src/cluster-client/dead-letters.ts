@@ -58,7 +58,7 @@ const maxRefusedMs = 10_000;
 type Cluster = Pick<ClusterClient, 'call' | 'messagesByIds' | 'publish'>;
 type Reader = Pick<GroupReport, 'group' | 'topics'>;
 
-/** Returns the dead letters of a group that were not repeated since, oldest first. */
+/** Returns the dead letters of a group that were not redriven or discarded, oldest first. */
 export async function listDeadLetters(
   cluster: Cluster,
   caller: Caller,
@@ -68,7 +68,7 @@ export async function listDeadLetters(
   const { unsettled, next } = await cluster.call(caller, 'inspectGroup', { group: deadLetterTopic(group), ...part });
   const ids = unsettled.map(({ id }) => id);
   const messages = ids.length === 0 ? [] : await cluster.messagesByIds(caller, ids);
-  // An erased one has nothing left to show or to repeat.
+  // An erased one has nothing left to show or to redrive.
   const items = messages.flatMap((message) =>
     message === undefined || message instanceof Error ? [] : [deadLetterOf(group, message)],
   );
@@ -76,7 +76,7 @@ export async function listDeadLetters(
 }
 
 /**
- * Publishes the oldest dead letters of a group to their topics once more, for this group only, at most `limits.leasedJobs`. Repeat it until
+ * Publishes the oldest dead letters of a group to their topics once more, for this group only, at most `limits.leasedJobs`. Call it again until
  * none are left. After an interruption, the same caller publishes none of them twice. Throws `FORBIDDEN` if the caller may not publish or
  * work on the group and its dead letters, and `NO_GROUP` if it was removed.
  */
@@ -125,13 +125,13 @@ export async function redriveOne(cluster: Cluster, caller: Caller, group: string
   return results[0]?.id ?? '';
 }
 
-/** Takes a dead letter off the list without repeating it. Its message stays in the topic. Throws the errors of `takeDeadLetter`. */
+/** Takes a dead letter off the list without redriving it. Its message stays in the topic. Throws the errors of `takeDeadLetter`. */
 export async function discardDeadLetter(cluster: Cluster, caller: Caller, group: string, id: string): Promise<void> {
   const { receipt } = await takeDeadLetter(cluster, caller, group, id);
   await cluster.call(caller, 'settle', { group: deadLetterTopic(group), settlements: [{ outcome: 'done', receipt }] });
 }
 
-/** Leases a dead letter, so that no other request repeats it meanwhile. Throws `NOT_FOUND` if it is not on the list, and `DEAD_LETTER_IN_USE`. */
+/** Leases a dead letter, so that no other request redrives it meanwhile. Throws `NOT_FOUND` if it is not on the list, and `DEAD_LETTER_IN_USE`. */
 async function takeDeadLetter(cluster: Cluster, caller: Caller, group: string, id: string): Promise<Job> {
   const dead = deadLetterTopic(group);
   const { maxAttempts, depth } = await cluster.call(caller, 'inspectGroup', { group: dead, limit: 1 });
@@ -140,7 +140,7 @@ async function takeDeadLetter(cluster: Cluster, caller: Caller, group: string, i
   if (job !== undefined) return job;
   throw new GrapevineError(
     'NOT_FOUND',
-    `The group ${group} has no dead letter ${id}. It may have been repeated or discarded.`,
+    `The group ${group} has no dead letter ${id}. It may have been redriven or discarded.`,
   );
 }
 

@@ -46,7 +46,7 @@ export function observeQueues(
   backlog('grapevine_queue_in_flight_messages', 'Messages that workers have.', ({ inFlight }) => inFlight);
   backlog(
     'grapevine_queue_open_dead_letters',
-    'Dead letters of these groups that were not repeated since.',
+    'Dead letters of these groups that were not redriven or discarded.',
     ({ deadLetters }) => deadLetters,
   );
   backlog(

@@ -1162,7 +1162,7 @@ export type InspectResponse = Message<"grapevine.v1.InspectResponse"> & {
   retrying: number;
 
   /**
-   * Messages that failed for good and were not repeated since.
+   * Messages that failed for good and were not redriven or discarded.
    *
    * @generated from field: uint64 dead_letters = 13;
    */
@@ -1210,7 +1210,7 @@ export type ReplayRequest = Message<"grapevine.v1.ReplayRequest"> & {
   group: string;
 
   /**
-   * In milliseconds since 1970. Default: 0, which repeats every stored message.
+   * In milliseconds since 1970. Default: 0, which replays every stored message.
    *
    * @generated from field: uint64 from_ms = 2;
    */
@@ -1335,7 +1335,7 @@ export type Group = Message<"grapevine.v1.Group"> & {
   retrying: number;
 
   /**
-   * Messages that failed for good and were not repeated since.
+   * Messages that failed for good and were not redriven or discarded.
    *
    * @generated from field: uint64 dead_letters = 8;
    */
@@ -1512,8 +1512,10 @@ export const SettlementResultSchema: GenEnum<SettlementResult> = /*@__PURE__*/
  * Distributes messages to workers. A group delivers each message of its topics to one worker at a time, until the message is settled. A group that is
  * not defined reads the topic with its own name: publish to `invoices`, then work on the group `invoices`.
  *
- * Every method but `GetJob`, `WatchJobs` and `CancelJob` requires the scope `queues:work` for the group, and `messages:read` for its topics. While a node that delivered a group has failed, calls
- * wait for the next one, usually for less than five seconds.
+ * Every method but `GetJob`, `WatchJobs` and `CancelJob` requires the scope `queues:work` for the group, and `messages:read` for its topics.
+ * For `Inspect`, `ListGroups` and `ListDeadLetters`, `cluster:inspect` can replace `queues:work`.
+ *
+ * While a node that delivered a group has failed, calls wait for the next one, usually for less than five seconds.
  *
  * @generated from service grapevine.v1.Queues
  */
@@ -1591,7 +1593,7 @@ export const Queues: GenService<{
     output: typeof ReportProgressResponseSchema;
   },
   /**
-   * Returns the state and result of a job, to its author and to callers that may work on its group. Fails with `NOT_FOUND` for others.
+   * Returns the state and result of a job, to its author and to callers that may `Inspect` its group. Fails with `NOT_FOUND` for others.
    *
    * @generated from rpc grapevine.v1.Queues.GetJob
    */
@@ -1632,7 +1634,7 @@ export const Queues: GenService<{
     output: typeof WaitForCancellationsResponseSchema;
   },
   /**
-   * Returns the messages that failed for good and were not repeated or discarded since, oldest first. The methods for dead letters require the scopes for
+   * Returns the messages that failed for good and were not redriven or discarded, oldest first. The methods for dead letters require the scopes for
    * `GROUP.dead`.
    *
    * @generated from rpc grapevine.v1.Queues.ListDeadLetters
@@ -1653,7 +1655,7 @@ export const Queues: GenService<{
     output: typeof RedriveDeadLetterResponseSchema;
   },
   /**
-   * Takes a dead letter off the list without repeating it. Its message stays until it is erased.
+   * Takes a dead letter off the list without redriving it. Its message stays until it is erased.
    *
    * @generated from rpc grapevine.v1.Queues.DiscardDeadLetter
    */
@@ -1683,7 +1685,7 @@ export const Queues: GenService<{
     output: typeof ReplayResponseSchema;
   },
   /**
-   * Returns the groups that the caller may use, by name.
+   * Returns the groups that the caller may `Inspect`, by name.
    *
    * @generated from rpc grapevine.v1.Queues.ListGroups
    */

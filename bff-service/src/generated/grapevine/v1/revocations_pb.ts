@@ -229,7 +229,7 @@ export const RevocationKindSchema: GenEnum<RevocationKind> = /*@__PURE__*/
   enumDesc(file_grapevine_v1_revocations, 0);
 
 /**
- * Credentials that all gateways reject. Requires the scope `cluster:revoke` or `cluster:admin`.
+ * Credentials that all gateways reject. Requires the scope `cluster:revoke` or `cluster:admin`; for `ListRevocations`, `cluster:inspect` is enough.
  *
  * @generated from service grapevine.v1.Revocations
  */
