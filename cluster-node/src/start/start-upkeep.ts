@@ -3,9 +3,11 @@ import type { ClusterNode } from '../cluster-node.ts';
 import type { OpenQueues } from '../queues/driver/open-queues.ts';
 import { LogCloser } from '../replication/closed-logs/log-closer.ts';
 import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
+import { signOuts } from '../revocations/sign-outs.ts';
 import { observeArchive } from '../storage/archive/archive-metrics.ts';
 import { Archiver } from '../storage/archive/archiver.ts';
 import { Eraser } from '../storage/retention/eraser.ts';
+import { RecordEraser } from '../storage/retention/record-eraser.ts';
 import { ResultSweeper } from '../storage/retention/result-sweeper.ts';
 import { Retention } from '../storage/retention/retention.ts';
 import { observeRetention } from '../storage/retention/retention-metrics.ts';
@@ -27,6 +29,7 @@ export function startUpkeep(startup: Startup, data: NodeData, node: ClusterNode,
   const onDamage = (damage: DataDamage): void => node.suspect(damage);
   const common = { store: store.log, hash: nodeTreeHash, clock: systemClock, logger, onDamage };
   runTask(startup, new Eraser({ ...common, erasures: store.erasures, wipe: store.wipe }));
+  runTask(startup, new RecordEraser({ ...common, records: signOuts }));
   const { closedLogs } = store.log;
   runTask(
     startup,

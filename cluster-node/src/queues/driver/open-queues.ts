@@ -7,6 +7,7 @@ import { httpUrl } from '../../replication/membership-report.ts';
 import { type PeerAccess, PeerClient } from '../../replication/peers/peer-client.ts';
 import { hasLostVotes, votesRecovered } from '../../storage/data-folder/voter-state.ts';
 import type { NodeStore } from '../../storage/open-node-store.ts';
+import { RecordEraser } from '../../storage/retention/record-eraser.ts';
 import type { UnfinishedWork } from '../../storage/retention/unfinished-work.ts';
 import { BacklogFigures } from './backlog-figures.ts';
 import { CheckedWork } from './checked-work.ts';
@@ -15,7 +16,7 @@ import { MessagePositions } from './message-positions.ts';
 import { QueueDriver, type QueueNode } from './queue-driver.ts';
 import type { QueueService } from './queue-service.ts';
 import { RecentMessages } from './recent-messages.ts';
-import { RecordEraser } from './record-eraser.ts';
+import { replacedRecords } from './replaced-records.ts';
 import { StoredResults } from './stored-results.ts';
 import { suspensionClock } from './suspension-clock.ts';
 import { WorkerRequests } from './worker-requests.ts';
@@ -91,7 +92,7 @@ export function openQueues({ settings, node, store, ...parts }: OpenQueuesParts)
   const eraser = new RecordEraser({
     store: store.log,
     hash: nodeTreeHash,
-    isObsolete: (record) => driver.hasStarted && driver.queues.isObsolete(record),
+    records: replacedRecords((record) => driver.hasStarted && driver.queues.isObsolete(record)),
     clock: suspensionClock,
     logger: parts.logger,
     onDamage: (damage) => node.suspect(damage),

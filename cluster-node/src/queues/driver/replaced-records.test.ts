@@ -5,9 +5,10 @@ import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { createLogger } from '@grapevine/shared/telemetry/logging.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/origin-log.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
+import { keepMs, RecordEraser } from '../../storage/retention/record-eraser.ts';
 import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
 import { encodeRecord } from '../core/record-bytes.ts';
-import { keepMs, RecordEraser } from './record-eraser.ts';
+import { replacedRecords } from './replaced-records.ts';
 import { readQueueRecords } from './stored-records.ts';
 
 it('erases obsolete records after an hour, and nothing else', async () => {
@@ -25,7 +26,7 @@ it('erases obsolete records after an hour, and nothing else', async () => {
   const eraser = new RecordEraser({
     store: log,
     hash: nodeTreeHash,
-    isObsolete: ({ record }) => record.kind === 'claim' && record.claim.slot % 2 === 1,
+    records: replacedRecords(({ record }) => record.kind === 'claim' && record.claim.slot % 2 === 1),
     clock,
     logger: createLogger({ name: 'test', level: 'silent' }),
     onDamage: (damage) => assert.fail(damage),

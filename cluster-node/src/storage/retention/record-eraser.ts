@@ -1,23 +1,31 @@
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
-import { queuesTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import type { Logger } from 'pino';
 import { BackgroundTask } from '../../background-task.ts';
-import { DueEntries } from '../../storage/retention/due-entries.ts';
-import { Slice } from '../../storage/retention/slice.ts';
-import type { DataDamage } from '../../storage/store/damage.ts';
-import type { LogStore } from '../../storage/store/log-store.ts';
-import { entryIn } from '../../storage/store/stored-log.ts';
-import { type TopicPlace, walkForward } from '../../storage/views/postings.ts';
-import { decodeRecord } from '../core/record-bytes.ts';
-import type { PlacedRecord } from '../core/records.ts';
+import type { LocalEntry } from '../../replication/wire/archived-record.ts';
+import type { DataDamage } from '../store/damage.ts';
+import type { LogStore } from '../store/log-store.ts';
+import { entryIn } from '../store/stored-log.ts';
+import { type TopicPlace, walkForward } from '../views/postings.ts';
+import { DueEntries } from './due-entries.ts';
+import { Slice } from './slice.ts';
+
+/** Records of the nodes that lose their meaning. */
+export interface ExpiringRecords {
+  /** For the log. */
+  readonly name: string;
+  readonly topic: string;
+  readonly isObsolete: (entry: LocalEntry, nowMs: number) => boolean;
+  /** Time between two searches, in milliseconds. Each reads all records that are left. */
+  readonly everyMs: number;
+}
 
 export interface RecordEraserParts {
+  readonly records: ExpiringRecords;
   readonly store: Pick<LogStore, 'maintain'>;
   readonly hash: TreeHash;
-  readonly isObsolete: (record: PlacedRecord) => boolean;
   readonly clock: Clock;
   readonly logger: Logger;
   /** Called for segments that could not be read. */
@@ -29,18 +37,18 @@ export interface RecordEraserParts {
  * a node that was away for less can fetch complete segments from any other, not only from their author.
  */
 export const keepMs = 3_600_000;
-/** Time between two searches, in milliseconds. Each reads all records that are left. */
-const everyMs = 300_000;
 
-/** Erases the records of work queues that checkpoints have replaced, so that the internal topic only grows with the work that is open. */
+/** Erases the obsolete records of an internal topic, because every start reads all that are left. */
 export class RecordEraser implements Stoppable {
-  readonly name = 'eraser of queue records';
+  readonly name: string;
   /** Since the start. */
   erased = 0;
   readonly #parts: RecordEraserParts;
   readonly #task: BackgroundTask;
 
   constructor(parts: RecordEraserParts) {
+    const { name, everyMs } = parts.records;
+    this.name = `eraser of ${name}`;
     this.#parts = parts;
     this.#task = new BackgroundTask({
       name: this.name,
@@ -49,7 +57,7 @@ export class RecordEraser implements Stoppable {
         await this.run();
         return undefined;
       },
-      activity: 'erasing obsolete records of the work queues',
+      activity: `erasing obsolete ${name}`,
       logger: parts.logger,
     });
   }
@@ -72,18 +80,17 @@ export class RecordEraser implements Stoppable {
 
   /** One transaction. Returns where to continue. */
   async #slice(after: TopicPlace | undefined): Promise<TopicPlace | undefined> {
-    const { store, hash, isObsolete, clock, onDamage } = this.#parts;
-    const beforeMs = clock.wallMs() - keepMs;
+    const { store, hash, records, clock, onDamage } = this.#parts;
+    const nowMs = clock.wallMs();
     const { slice, next } = await store.maintain((batch, indexes) => {
       const slice = new Slice(batch, indexes, hash);
       const due = new DueEntries(slice);
       let next: TopicPlace | undefined;
-      for (const message of walkForward(batch, queuesTopic, after)) {
-        if (hlcMs(message.hlc) >= beforeMs) break;
+      for (const message of walkForward(batch, records.topic, after)) {
+        if (hlcMs(message.hlc) >= nowMs - keepMs) break;
         const segment = due.segmentOf(message);
-        const body = segment && entryIn(segment, message.seq)?.body;
-        const record = body && decodeRecord(body);
-        if (record !== undefined && isObsolete({ ...message, record })) due.add(message);
+        const entry = segment && entryIn(segment, message.seq);
+        if (entry !== undefined && records.isObsolete(entry, nowMs)) due.add(message);
         if (!slice.isFull) continue;
         next = message;
         break;

@@ -1,0 +1,18 @@
+import { isObsolete } from '@grapevine/shared/contracts/revocation.ts';
+import { revocationsTopic } from '@grapevine/shared/log/internal-topics.ts';
+import type { ExpiringRecords } from '../storage/retention/record-eraser.ts';
+import { revocationIn } from '../storage/views/revocation-record.ts';
+
+/**
+ * The revocations of sessions, which users write whenever they sign out. Those of operators are never erased: they are few, and a node whose clock
+ * is wrong must not lose a ban for good.
+ */
+export const signOuts: ExpiringRecords = {
+  name: 'sign-outs',
+  topic: revocationsTopic,
+  isObsolete: (entry, nowMs) => {
+    const revocation = revocationIn(entry);
+    return revocation?.kind === 'session' && isObsolete(revocation, nowMs);
+  },
+  everyMs: 3_600_000,
+};
