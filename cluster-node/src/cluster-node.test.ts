@@ -8,6 +8,7 @@ import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { createLogger } from '@grapevine/shared/telemetry/logging.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
+import { eraseHandler } from './api/messages/erase-handler.ts';
 import { ClusterNode } from './cluster-node.ts';
 import { createRepairs, createScrubber } from './integrity/damage/scrubber.fixture.ts';
 import { idleForkWatch } from './integrity/forks/fork-watch.fixture.ts';
@@ -21,6 +22,7 @@ import { SealedTransport } from './replication/transport/sealed-transport.ts';
 import { CleartextOpener, CleartextSealer } from './replication/wire/cleartext.ts';
 import type { Address } from './replication/wire/messages.ts';
 import { spokenVersions } from './replication/wire/version.ts';
+import { VersionEraser } from './storage/retention/version-eraser.ts';
 import { MemoryLogStore } from './storage/views/memory-log-store.fixture.ts';
 
 const maxDatagramBytes = 1_400;
@@ -409,4 +411,43 @@ describe('erased messages', () => {
     assert.deepEqual(other.node.views.erasedCounts('ann'), { all: 3, own: 2 });
     assert.deepEqual(other.node.views.erasedCounts('bob'), { all: 3, own: 1 });
   });
+});
+
+describe("an end user's erasure", () => {
+  const ada = { identity: { subject: 'ada', scopes: ['messages:post'] }, response: {} };
+  const version = (body: string, key = '~ada~k') => ({ messages: [{ topic: 'a', key, body }] });
+  const bodiesAt = ({ node }: TestNode) =>
+    node.views
+      .page({ topic: 'a', direction: 'forward', limit: 200 })
+      .items.map(({ entry }) => Buffer.from(entry.body).toString());
+
+  for (const [name, erasing] of [
+    ['the node that accepted it', 0],
+    ['the node that accepted the versions', 1],
+  ]) {
+    it(`reaches versions that were on another node only, by ${name}`, async (context) => {
+      const network = new MemoryNetwork();
+      const addresses = [1, 2].map((port): Address => ({ host: '127.0.0.1', port }));
+      const nodes = await Promise.all(addresses.map((address) => startNode(network, address, [])));
+      const [near, far] = nodes;
+      const eraser = new VersionEraser(nodes[erasing].node, nodes[erasing].store.log.erasedVersions, log);
+      eraser.start();
+      context.after(() => eraser.stop());
+      const nextMillisecond = (sinceMs = Date.now()) => until('the clock moves on', () => Date.now() > sinceMs);
+
+      await far.publish(version('another key', '~ada~other'));
+      await far.node.publish('moderator', publishRequestSchema.parse(version('moderated')));
+      // More than one record erases.
+      await Promise.all(Array.from({ length: 120 }, () => far.publish(version('earlier'))));
+      await nextMillisecond();
+      const { results } = await near.publish(version('erased'));
+      await nextMillisecond();
+      await far.publish(version('later'));
+      await eraseHandler(near.node).erase({ ids: [results[0].id], acks: 1, timeoutMs: 0 }, ada);
+
+      near.node.useSeeds([addresses[1]]);
+      const left = ['another key', 'moderated', 'later'];
+      await until('the versions are gone', () => nodes.every((one) => `${bodiesAt(one)}` === `${left}`));
+    });
+  }
 });

@@ -46,6 +46,7 @@ import type { DataDamage } from './storage/store/damage.ts';
 import type { CheckedSegment, LogStore } from './storage/store/log-store.ts';
 import type { StoreHealth } from './storage/store-health.ts';
 import { endRecord } from './storage/views/ended-repetitions.ts';
+import { type Versions, versionsRecord } from './storage/views/erased-versions.ts';
 import type { LoggedRevocations } from './storage/views/logged-revocations.ts';
 import { erasureRecord, withCopies } from './storage/views/requested-erasures.ts';
 import type { TopicSchemas } from './storage/views/topic-schemas.ts';
@@ -175,11 +176,17 @@ export class ClusterNode implements NodeFacade, Stoppable {
     return await this.#publisher.publish(author, { ...request, messages }, admission);
   }
 
-  async erase(requester: string, ids: readonly string[], concern: WriteConcern): Promise<PublishOutcome> {
+  async erase(
+    requester: string,
+    ids: readonly string[],
+    concern: WriteConcern,
+    versions: readonly Versions[] = [],
+  ): Promise<PublishOutcome> {
     const messages = withCopies(this.views, ids);
     const ends = messages.flatMap(({ id }) => endRecord(this.views, requester, id) ?? []);
+    const records = [...ends, ...versions.map(versionsRecord)];
     // The erasure follows them in the same log, so every node that has it has them too.
-    await Promise.all(ends.map((record) => this.#writeRecord(record, { acks: 1, timeoutMs: 0 })));
+    await Promise.all(records.map((record) => this.#writeRecord(record, { acks: 1, timeoutMs: 0 })));
     return this.#writeRecord(erasureRecord(requester, messages), concern);
   }
 

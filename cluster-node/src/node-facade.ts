@@ -17,6 +17,7 @@ import type { Revocations } from './revocations/revocations.ts';
 import type { Bodies } from './storage/archive/bodies.ts';
 import type { DataDamage } from './storage/store/damage.ts';
 import type { LogStore } from './storage/store/log-store.ts';
+import type { Versions } from './storage/views/erased-versions.ts';
 import type { Views } from './storage/views/views.ts';
 
 /** The interface of a running node for the HTTP layer. */
@@ -36,9 +37,14 @@ export interface NodeFacade {
   publish(author: string, request: PublishRequest): Promise<PublishOutcome>;
   /**
    * Requests that all nodes erase the messages `ids` and their copies (`Views.copiesOf`), also nodes that receive them later. Once this
-   * resolves, this node does not return them any more. Throws like `publish`.
+   * resolves, this node does not return them any more. Nodes that have or receive any of `versions` erase them too. Throws like `publish`.
    */
-  erase(requester: string, ids: readonly string[], concern: WriteConcern): Promise<PublishOutcome>;
+  erase(
+    requester: string,
+    ids: readonly string[],
+    concern: WriteConcern,
+    versions?: readonly Versions[],
+  ): Promise<PublishOutcome>;
   /** Resolves to true once this node has everything that `required` covers, or to false after `timeoutMs`. */
   waitFor(required: Vector, timeoutMs: number): Promise<boolean>;
   /** Calls back after every commit until the returned function is called. */

@@ -13,6 +13,7 @@ import { Retention } from '../storage/retention/retention.ts';
 import { observeRetention } from '../storage/retention/retention-metrics.ts';
 import { RetentionRules } from '../storage/retention/rules.ts';
 import { noWork } from '../storage/retention/unfinished-work.ts';
+import { VersionEraser } from '../storage/retention/version-eraser.ts';
 import type { DataDamage } from '../storage/store/damage.ts';
 import type { NodeData } from './open-data.ts';
 import { runTask, type Startup } from './startup.ts';
@@ -29,6 +30,7 @@ export function startUpkeep(startup: Startup, data: NodeData, node: ClusterNode,
   const onDamage = (damage: DataDamage): void => node.suspect(damage);
   const common = { store: store.log, hash: nodeTreeHash, clock: systemClock, logger, onDamage };
   runTask(startup, new Eraser({ ...common, erasures: store.erasures, wipe: store.wipe }));
+  runTask(startup, new VersionEraser(node, store.erasedVersions, logger));
   runTask(startup, new RecordEraser({ ...common, records: signOuts }));
   const { closedLogs } = store.log;
   runTask(

@@ -14,6 +14,7 @@ import type { LogStore } from './store/log-store.ts';
 import { checkSchema } from './store/schema.ts';
 import { type StoreObserver, silentObserver } from './store/store-observer.ts';
 import { unsignedPlace } from './unsigned-commit.ts';
+import type { ErasedVersions } from './views/erased-versions.ts';
 import { IndexedLogStore } from './views/indexed-log-store.ts';
 import type { LoggedRevocations } from './views/logged-revocations.ts';
 import type { RequestedErasures } from './views/requested-erasures.ts';
@@ -29,6 +30,7 @@ export interface NodeStore {
   readonly readRecord: EntryReader;
   /** Messages whose erasure was requested. */
   readonly erasures: RequestedErasures;
+  readonly erasedVersions: ErasedVersions;
   /** See `LmdbKeyValue.usedBytes`. */
   readonly usedBytes: () => number;
   /** See `JournaledKeyValue.wipe`. */
@@ -71,6 +73,7 @@ export async function openNodeStore(dataDir: string, observer: StoreObserver = s
       readEntry: (origin, firstSeq, seq) => store.views.readable(origin, firstSeq, seq)?.entry,
       readRecord: (origin, firstSeq, seq) => store.views.record(origin, firstSeq, seq),
       erasures: store.erasures,
+      erasedVersions: store.erasedVersions,
       usedBytes: () => database.usedBytes,
       // A crash of release 0.2.0 may have left a copy of a text there.
       wipe: (places, stop) => data.wipe([...places, unsignedPlace], stop),

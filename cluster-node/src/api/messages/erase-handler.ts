@@ -1,15 +1,18 @@
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Identity } from '@grapevine/shared/identity/identity.ts';
 import { mayPost } from '@grapevine/shared/identity/publish-rules.ts';
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import type { NodeFacade } from '../../node-facade.ts';
-import type { LocalEntry } from '../../replication/wire/archived-record.ts';
+import { eraseVersions } from '../../storage/retention/version-eraser.ts';
+import { versionsBefore } from '../../storage/views/erased-versions.ts';
 import type { Views } from '../../storage/views/views.ts';
 import type { Handlers } from '../dispatcher.ts';
 
-/** `messages:erase` erases exactly the messages that are named. `messages:post` erases the caller's own, with their earlier versions. */
+/**
+ * `messages:erase` erases exactly the messages that are named. `messages:post` erases the caller's own, with their earlier versions: otherwise the
+ * previous one would return to the topic's state.
+ */
 export function eraseHandler(service: NodeFacade): Handlers<'erase'> {
   return {
     async erase({ ids, acks, timeoutMs }, { identity, response }) {
@@ -20,9 +23,13 @@ export function eraseHandler(service: NodeFacade): Handlers<'erase'> {
         const detail = `Node ${service.name} has no message ${refused} that this caller may erase.`;
         throw new GrapevineError('NOT_FOUND', detail, { extensions: { message: ids.indexOf(refused) } });
       }
+      const { subject } = identity;
+      const own = asAuthor.flatMap((id) => views.message(id)?.entry ?? []);
+      if (own.length > 0) requireRoom(views, subject);
+      const earlier = own.flatMap((entry) => versionsBefore(entry) ?? []);
       // The named messages come last: after a failure, a retry needs them to find the remaining versions.
-      for (const id of asAuthor) await eraseEarlierVersions(service, identity.subject, id);
-      const { results, token, acknowledged } = await service.erase(identity.subject, ids, { acks, timeoutMs });
+      for (const versions of earlier) await eraseVersions(service, versions, () => requireRoom(views, subject));
+      const { results, token, acknowledged } = await service.erase(subject, ids, { acks, timeoutMs }, earlier);
       response.statusCode = acknowledged ? 201 : 202;
       return { heldBy: Math.min(...results.map((result) => result.heldBy)), token };
     },
@@ -44,23 +51,7 @@ function mayEraseOwn(views: Views, identity: Identity, id: string): boolean {
   return stored === undefined || stored.entry.author === identity.subject;
 }
 
-/**
- * Erases the messages of `author` that have the key of the message `id` and come before it. Otherwise the previous one would return to the
- * topic's state. A history can be of any length, so it is erased in parts, between which the node serves other requests. Throws `FORBIDDEN`
- * at a limit, unless the message is erased already.
- */
-async function eraseEarlierVersions(service: NodeFacade, author: string, id: string): Promise<void> {
-  let from: LocalEntry | undefined = service.views.message(id)?.entry;
-  while (from !== undefined) {
-    requireRoom(service.views, author);
-    const part = service.views.earlierOfKey(from).take(limits.idsPerRead).toArray();
-    const own = part.filter(({ entry }) => entry.author === author).map((stored) => stored.id);
-    await (own.length === 0 ? nextTurn() : service.erase(author, own, { acks: 1, timeoutMs: 0 }));
-    from = part.at(-1)?.entry;
-  }
-}
-
-/** Requests that run at the same time, or at several nodes, can exceed a limit by one part each. */
+/** Throws `FORBIDDEN` at a limit. Requests that run at the same time, or at several nodes, can exceed a limit by one part each. */
 function requireRoom(views: Views, author: string): void {
   const { all, own } = views.erasedCounts(author);
   if (own < limits.erasedByEndUser && all < limits.erasedForEndUsers) return;

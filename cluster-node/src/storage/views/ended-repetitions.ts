@@ -9,6 +9,7 @@ import { hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { EntryDraft } from '../../replication/core/entry-draft.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import { unlessDamaged } from '../store/damage.ts';
+import { keyOfTopic } from './state-records.ts';
 import type { Views } from './views.ts';
 
 /** Records that erase messages have 1 in this place. */
@@ -27,11 +28,12 @@ export function endRecord(
   id: string,
 ): EntryDraft | undefined {
   const replacement = views.message(id)?.entry;
-  if (replacement === undefined || replacement.headers[groupHeader] === everyGroup) return undefined;
+  if (replacement?.key === undefined || replacement.headers[groupHeader] === everyGroup) return undefined;
+  const key = keyOfTopic(replacement.topic, replacement.key);
   const ended: string[] = [];
   // Damage to an earlier message must not prevent the erasure.
   unlessDamaged(() => {
-    for (const earlier of views.earlierOfKey(replacement).take(maxEarlier)) {
+    for (const earlier of views.earlierOfKey(key, replacement).take(maxEarlier)) {
       if (repetitionOf(earlier.entry.headers) !== undefined) ended.push(earlier.id);
       // This one replaces all before it, and gets its own record if it is erased.
       if (earlier.entry.headers[groupHeader] === undefined) break;

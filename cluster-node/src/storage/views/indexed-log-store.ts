@@ -23,6 +23,7 @@ import { WriteQueue } from '../store/write-queue.ts';
 import { appendSegment } from './append-segment.ts';
 import { buildStates } from './build-states.ts';
 import { eraseAtOnce } from './erase-at-once.ts';
+import { ErasedVersions } from './erased-versions.ts';
 import { LoggedRevocations } from './logged-revocations.ts';
 import { walkForward } from './postings.ts';
 import { RequestedErasures } from './requested-erasures.ts';
@@ -43,6 +44,7 @@ export class IndexedLogStore implements LogStore {
   readonly #hash: TreeHash;
   readonly #indexes = new Indexes();
   readonly erasures = new RequestedErasures();
+  readonly erasedVersions: ErasedVersions;
   readonly schemas = new TopicSchemas();
   readonly revocations = new LoggedRevocations();
   readonly closedLogs: ClosedLogs;
@@ -56,6 +58,7 @@ export class IndexedLogStore implements LogStore {
     this.#hash = hash;
     this.flushed = data;
     this.#segments = new SegmentCache(data, hash);
+    this.erasedVersions = new ErasedVersions(data);
     this.closedLogs = new ClosedLogs((origin) => sizeOf(data, origin));
     const heads = new StoredHeads(data, this.closedLogs);
     this.views = new StoredViews(data, this.#indexes, this.#segments, this.erasures, this.closedLogs, heads);
@@ -102,6 +105,7 @@ export class IndexedLogStore implements LogStore {
         for (const key of rewritten) this.#segments.forget(key);
         for (const checked of segments) {
           this.erasures.committed(checked);
+          this.erasedVersions.committed(checked);
           this.schemas.committed(checked);
           this.revocations.committed(checked);
           this.closedLogs.committed(checked.segment.origin, checked.entries);
@@ -185,7 +189,10 @@ export class IndexedLogStore implements LogStore {
   }
 
   #loadRecords(): void {
-    for (const entry of this.#entriesOf(erasuresTopic)) this.erasures.add(entry, false);
+    for (const entry of this.#entriesOf(erasuresTopic)) {
+      this.erasures.add(entry, false);
+      this.erasedVersions.add(entry);
+    }
     this.schemas.load(this.#entriesOf(schemasTopic));
     this.revocations.load(this.#entriesOf(revocationsTopic));
     this.closedLogs.load(this.#entriesOf(closedLogsTopic));

@@ -34,17 +34,17 @@ export interface KeyOfTopic {
   readonly hash: Uint8Array;
 }
 
-const hashBytes = 16;
+export const keyHashBytes = 16;
 const placeBytes = 8 + 16 + 6;
 const [newestKind, shownKind, olderKind] = [1, 2, 3] as const;
-const maxBytes = 1 + 200 + 1 + hashBytes + placeBytes;
+const maxBytes = 1 + 200 + 1 + keyHashBytes + placeBytes;
 const writer = new ByteWriter(maxBytes, maxBytes);
 
 /** All records of the view. */
 export const allRecords: KeyRange = { from: Uint8Array.of(newestKind), to: Uint8Array.of(olderKind + 1) };
 
 export function keyOfTopic(topic: string, key: NonNullable<Entry['key']>): KeyOfTopic {
-  return { topic, hash: hash('sha256', key, 'buffer').subarray(0, hashBytes) };
+  return { topic, hash: hash('sha256', key, 'buffer').subarray(0, keyHashBytes) };
 }
 
 export function newestKey(key: KeyOfTopic): Uint8Array {
@@ -81,7 +81,7 @@ export function decodeRecord(
   const topicEnd = key.indexOf(0, 1);
   const topic = readStored('Topic of a key', () => topicOfKey(key.subarray(1, topicEnd)));
   if (key[0] === shownKind) return { kind: 'shown', topic, message: decodePlaced(key, value) };
-  const ofTopic = { topic, hash: key.slice(topicEnd + 1, topicEnd + 1 + hashBytes) };
+  const ofTopic = { topic, hash: key.slice(topicEnd + 1, topicEnd + 1 + keyHashBytes) };
   if (key[0] === newestKind) return { kind: 'newest', key: ofTopic, message: decodeNewest(value) };
   return { kind: 'older', key: ofTopic, message: decodePlaced(key, value) };
 }

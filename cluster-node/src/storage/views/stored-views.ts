@@ -27,7 +27,7 @@ import {
 import { type Clocks, ReadProgress } from './read-progress.ts';
 import { erasedBy, type RequestedErasures } from './requested-erasures.ts';
 import type { SegmentCache } from './segment-cache.ts';
-import { keyOfTopic } from './state-records.ts';
+import { type KeyOfTopic, keyOfTopic } from './state-records.ts';
 import type { StoredEntry } from './stored-entry.ts';
 import type { StoredHeads } from './stored-heads.ts';
 import { decodeTopicRecord, emptyTopic, topicOf } from './topic-record.ts';
@@ -154,10 +154,8 @@ export class StoredViews implements Views {
       .toArray();
   }
 
-  *earlierOfKey(entry: LocalEntry): Generator<StoredEntry> {
-    if (entry.key === undefined) return;
-    const earlier = walkKey(this.#reader, keyOfTopic(entry.topic, entry.key), { forward: false, from: entry });
-    for (const { origin, firstSeq, seq } of earlier) {
+  *earlierOfKey(key: KeyOfTopic, before: TopicPlace): Generator<StoredEntry> {
+    for (const { origin, firstSeq, seq } of walkKey(this.#reader, key, { forward: false, from: before })) {
       const stored = this.readable(origin, firstSeq, seq);
       if (stored !== undefined) yield stored;
     }

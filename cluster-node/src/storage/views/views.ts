@@ -5,7 +5,9 @@ import type { ErasedMessage, Topic } from '@grapevine/shared/contracts/node-api.
 import type { TopicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import type { MessageFilter } from './message-filter.ts';
+import type { TopicPlace } from './postings.ts';
 import type { Clocks, ReadProgress } from './read-progress.ts';
+import type { KeyOfTopic } from './state-records.ts';
 import type { StoredEntry } from './stored-entry.ts';
 
 export interface PageQuery {
@@ -65,8 +67,8 @@ export interface Views {
    * message when a client retries. Only `id` itself if the message has no key or cannot be read. Throws `DataDamage` if a copy is damaged.
    */
   copiesOf(id: string): readonly string[];
-  /** The messages before `entry` that have its topic and key, newest first. Read them without an `await` in between. Throws `DataDamage`. */
-  earlierOfKey(entry: LocalEntry): IteratorObject<StoredEntry>;
+  /** The messages of a key that come before a place, newest first. Read them without an `await` in between. Throws `DataDamage`. */
+  earlierOfKey(key: KeyOfTopic, before: TopicPlace): IteratorObject<StoredEntry>;
   /** The number of messages whose erasure was requested: by anyone, and first by `requester`. */
   erasedCounts(requester: string): { readonly all: number; readonly own: number };
   /** Whether a message that is erased had replaced the repeated message `id` for this group. */

@@ -1,0 +1,79 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { limits } from '@grapevine/shared/contracts/limits.ts';
+import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
+import type { Logger } from 'pino';
+import { BackgroundTask } from '../../background-task.ts';
+import type { NodeFacade } from '../../node-facade.ts';
+import type { ErasedVersions, Versions } from '../views/erased-versions.ts';
+import type { TopicPlace } from '../views/postings.ts';
+
+type Node = Pick<NodeFacade, 'views' | 'erase'>;
+
+/** Time until due versions are erased, in milliseconds. Meanwhile the erasure of a node that noticed them earlier may arrive. */
+const gatherMs = 50;
+/** Time until the next attempt, in milliseconds, for example while the node cannot write yet. */
+const retryMs = 1_000;
+/** New work hurries the task, so it only needs a pause that timers accept. */
+const idleMs = 24 * 3_600_000;
+
+/**
+ * Erases the versions that the node has. A history can be of any length, so it is erased in parts, between which the node serves other requests.
+ * `beforePart` can end that by throwing.
+ */
+export async function eraseVersions(node: Node, versions: Versions, beforePart: () => void): Promise<void> {
+  const { author, key } = versions;
+  let before: TopicPlace | undefined = versions.before;
+  while (before !== undefined) {
+    beforePart();
+    const part = node.views.earlierOfKey(key, before).take(limits.idsPerRead).toArray();
+    const own = part.filter(({ entry }) => entry.author === author).map(({ id }) => id);
+    await (own.length === 0 ? nextTurn() : node.erase(author, own, { acks: 1, timeoutMs: 0 }));
+    before = part.at(-1)?.entry;
+  }
+}
+
+/**
+ * Erases versions that the node which accepted an end user's erasure did not have. It writes ordinary erasures, so subscribers are told, and
+ * nodes of release 0.2.0 follow. Several nodes may write the same ones, which does no harm.
+ */
+export class VersionEraser implements Stoppable {
+  readonly name = 'eraser of versions';
+  readonly #task: BackgroundTask;
+
+  constructor(node: Node, erased: ErasedVersions, logger: Logger) {
+    this.#task = new BackgroundTask({
+      name: this.name,
+      everyMs: idleMs,
+      retryMs,
+      run: async (stop) => {
+        await eraseDue(node, erased.due, stop);
+        return undefined;
+      },
+      activity: 'erasing earlier versions of erased messages',
+      logger,
+    });
+    erased.onDue = () => this.#task.hurry(gatherMs);
+  }
+
+  start(): void {
+    this.#task.start(gatherMs);
+  }
+
+  /** Waits for the erasure in progress. */
+  stop(): Promise<void> {
+    return this.#task.stop();
+  }
+}
+
+async function eraseDue(node: Node, due: Map<string, Versions>, stop: AbortSignal): Promise<void> {
+  for (const [name, versions] of due) {
+    due.delete(name);
+    try {
+      await eraseVersions(node, versions, () => stop.throwIfAborted());
+    } catch (error) {
+      // It comes last now, so that damaged data does not hold up the others.
+      due.getOrInsert(name, versions);
+      throw error;
+    }
+  }
+}

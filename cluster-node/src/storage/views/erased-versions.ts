@@ -1,0 +1,108 @@
+/**
+ * An end user erases a message with its earlier versions, and some of them may be on other nodes only. So a record describes them. These records
+ * are in the topic of the erasures, where release 0.2.0 skips them as an unknown version.
+ */
+import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/log/bytes.ts';
+import { originLength } from '@grapevine/shared/log/head.ts';
+import { erasuresTopic, recordMark } from '@grapevine/shared/log/internal-topics.ts';
+import type { EntryDraft } from '../../replication/core/entry-draft.ts';
+import type { LocalEntry } from '../../replication/wire/archived-record.ts';
+import { unlessDamaged } from '../store/damage.ts';
+import type { KeyValueReader } from '../store/key-value.ts';
+import type { CheckedSegment } from '../store/log-store.ts';
+import { compareMessages, type TopicPlace } from './postings.ts';
+import { type KeyOfTopic, keyHashBytes, keyOfTopic } from './state-records.ts';
+import { walkKey } from './topic-state.ts';
+
+/** Records that erase messages have 1 in this place, and those of ended repetitions 2. */
+const kind = 3;
+
+/** The messages of an author that have one key and come before a place. */
+export interface Versions {
+  readonly author: string;
+  readonly key: KeyOfTopic;
+  readonly before: TopicPlace;
+}
+
+/** Returns undefined for a message without a key. */
+export function versionsBefore({ author, topic, key, hlc, origin, seq }: LocalEntry): Versions | undefined {
+  return key === undefined ? undefined : { author, key: keyOfTopic(topic, key), before: { hlc, origin, seq } };
+}
+
+/** Its body is `0xff · 3 · hlc u64 · origin 16 · seq u48 · hash of the key 16 · topic`. */
+export function versionsRecord({ author, key, before }: Versions): EntryDraft {
+  const topic = new TextEncoder().encode(key.topic);
+  const writer = new ByteWriter(16 + originLength + keyHashBytes + topic.length);
+  writer.u8(recordMark);
+  writer.u8(kind);
+  writer.u64(before.hlc);
+  writer.hex(before.origin);
+  writer.u48(before.seq);
+  writer.bytes(key.hash);
+  writer.bytes(topic);
+  return { topic: erasuresTopic, author, contentType: 'application/octet-stream', headers: {}, body: writer.finish() };
+}
+
+function versionsIn({ topic, author, body }: LocalEntry): Versions | undefined {
+  if (topic !== erasuresTopic || body?.[0] !== recordMark || body[1] !== kind) return undefined;
+  const reader = new ByteReader(body.subarray(2));
+  const before = { hlc: reader.u64(), origin: toHex(reader.bytes(originLength)), seq: reader.u48() };
+  const hash = Uint8Array.from(reader.bytes(keyHashBytes));
+  return { author, key: { hash, topic: reader.utf8(reader.remaining) }, before };
+}
+
+/** The versions that end users have erased. It notices those that this node still has, and `VersionEraser` erases them. */
+export class ErasedVersions {
+  /** Versions of which this node may have some, by `nameOf`. */
+  readonly due = new Map<string, Versions>();
+  /** Called when versions became due. */
+  onDue: () => void = () => {};
+  readonly #reader: KeyValueReader;
+  /** The last place before which versions were erased, by `nameOf`. Each belongs to an erased message, and those of end users have a limit. */
+  readonly #places = new Map<string, TopicPlace>();
+  /** Of all these places. */
+  #newestHlc = -1n;
+
+  constructor(reader: KeyValueReader) {
+    this.#reader = reader;
+  }
+
+  /** Ignores entries that are not such records. */
+  add(entry: LocalEntry): void {
+    const versions = versionsIn(entry);
+    if (versions === undefined) return;
+    const { before } = versions;
+    const name = nameOf(versions);
+    const known = this.#places.get(name);
+    if (known !== undefined && compareMessages(known, before) > 0) return;
+    this.#places.set(name, before);
+    if (before.hlc > this.#newestHlc) this.#newestHlc = before.hlc;
+    this.#check(versions);
+  }
+
+  /** Notes a segment that was committed: it may contain records, and versions that were erased before they arrived. */
+  committed({ entries }: Pick<CheckedSegment, 'entries'>): void {
+    for (const entry of entries) {
+      if (entry === undefined) continue;
+      this.add(entry);
+      // Nearly all messages are newer than every erased one, and need no hash of their key.
+      const versions = entry.hlc <= this.#newestHlc ? versionsBefore(entry) : undefined;
+      if (versions === undefined) continue;
+      const before = this.#places.get(nameOf(versions));
+      if (before !== undefined) this.#check({ ...versions, before });
+    }
+  }
+
+  #check(versions: Versions): void {
+    const earlier = walkKey(this.#reader, versions.key, { forward: false, from: versions.before });
+    // With a damaged index, the eraser tries until it is repaired.
+    if (unlessDamaged(() => earlier.some(() => true)) === false) return;
+    this.due.set(nameOf(versions), versions);
+    this.onDue();
+  }
+}
+
+/** Topics contain no spaces. */
+function nameOf({ author, key }: Versions): string {
+  return `${toHex(key.hash)}${key.topic} ${author}`;
+}
