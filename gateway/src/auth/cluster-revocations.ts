@@ -55,6 +55,7 @@ export class ClusterRevocations implements Revocations {
       this.#followed.delete(cell);
     }
     if (removed.length > 0) this.#notify();
+    for (const followed of this.#followed.values()) followed.review();
     const added = [...clusters].filter(([cell]) => !this.#followed.has(cell));
     await Promise.all(added.map(([cell, cluster]) => this.#start(cell, cluster)));
   }

@@ -16,7 +16,7 @@ import type { Revocable, Revocations } from './revocations.ts';
 
 /**
  * - `off`: no upstream is a BFF.
- * - `loading`: no BFF has sent the whole list since the start.
+ * - `loading`: no BFF has sent the whole list since the start, or since the state was `off`.
  * - `unsupported`: the BFFs or nodes have no revocations, as in release 0.2.0.
  * - `cut-off`: the list may lack the newest revocations.
  */
@@ -39,7 +39,7 @@ export interface FollowPorts {
 
 /** Milliseconds before the next request. Revocations that arrive meanwhile share one check of all open streams. */
 const pausesMs: Readonly<Record<FollowState, number>> = {
-  off: 10_000,
+  off: 60_000,
   loading: 250,
   following: 200,
   unsupported: 10_000,
@@ -63,6 +63,8 @@ export class FollowedRevocations implements Revocations {
   readonly #listeners = new Set<() => void>();
   readonly #stopping = new AbortController();
   #source: () => RevocationSource = () => ({ bffs: undefined, isRequired: true });
+  /** Ends the current pause between two requests. */
+  #pausing = new AbortController();
   #state: FollowState = 'loading';
   #position: RevocationPosition = {};
   /** Whether the current series of failures was logged. */
@@ -103,8 +105,16 @@ export class FollowedRevocations implements Revocations {
     await pause(startMs, attempted.signal);
   }
 
+  /** Call this when the source has changed. With its first BFF, the list is loaded as at a start. */
+  review(): void {
+    if (this.#state !== 'off' || this.#source().bffs === undefined) return;
+    this.#enter('loading');
+    this.#pausing.abort();
+  }
+
   stop(): void {
     this.#stopping.abort();
+    this.#pausing.abort();
   }
 
   /**
@@ -140,6 +150,7 @@ export class FollowedRevocations implements Revocations {
     let droppedMs = clock.monotonicMs();
     let rereadMs = droppedMs;
     while (!signal.aborted) {
+      this.#pausing = new AbortController();
       await this.#catchUp();
       onAttempted();
       const nowMs = clock.monotonicMs();
@@ -151,7 +162,7 @@ export class FollowedRevocations implements Revocations {
         this.#position = {};
         rereadMs = nowMs;
       }
-      await pause(pausesMs[this.#state], signal);
+      await pause(pausesMs[this.#state], this.#pausing.signal);
     }
   }
 
