@@ -1,3 +1,4 @@
+import { bffWarnings } from '@grapevine/shared/config/bff-routes.ts';
 import { checkConfig, checkExpressions } from '@grapevine/shared/config/load.ts';
 import { configSchema } from '@grapevine/shared/config/schema.ts';
 import type { Command } from 'commander';
@@ -16,18 +17,20 @@ export function addConfig(program: Command, context: Context, setExitCode: SetEx
       'after',
       '\nExit codes: 0 valid · 1 problems, printed one per line with their position\nExamples:\n  grapevine config check grapevine.yaml\n  grapevine config check grapevine.yaml --json',
     )
-    .option('--json', 'print {"problems": [{"place": …, "message": …}]} on standard output')
+    .option('--json', 'print {"problems": [{"place": …, "message": …}], "warnings": […]} on standard output')
     .action(async (file: string, { json }: { json?: boolean }) => {
       const sources = { file, environment: context.host.env };
       const checked = checkConfig(sources);
       const problems =
         checked.config === undefined ? checked.problems : await checkExpressions(checked.config, sources);
       if (problems.length > 0) setExitCode(exitCodes.failed);
+      const warnings = checked.config === undefined ? [] : bffWarnings(checked.config.gateway);
       if (json === true) {
-        context.stdout.write(`${printableJson({ problems })}\n`);
+        context.stdout.write(`${printableJson({ problems, warnings })}\n`);
         return;
       }
       for (const { place, message } of problems) context.stderr.write(`${printableLine(`${place}: ${message}`)}\n`);
+      for (const warning of warnings) context.stderr.write(`grapevine: warning: ${printableLine(warning)}\n`);
       if (problems.length === 0) context.stdout.write(`${file} is valid.\n`);
     });
   config

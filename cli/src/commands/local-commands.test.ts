@@ -125,6 +125,24 @@ test('config check lists every problem with its position', async () => {
   assert.match(missing.stderr, /Cannot read the configuration file .*\[CONFIG_INVALID\]/);
 });
 
+test('config check warns of own services that would get the identity for BFFs', async () => {
+  await using folder = await temporaryFolder();
+  const file = `${folder.path}/grapevine.yaml`;
+  const upstreams = { shop: ['http://127.0.0.1:1'] };
+  const route = (upstream, path) => ({ name: upstream, path, upstream, scopes: 'public' });
+  const routes = [route('shop', '/shop/**'), route('mobile', '/mobile/**'), route('web', '/**')];
+  const check = async (gateway, ...flags) => {
+    await writeFile(file, JSON.stringify({ gateway: { upstreams, ...gateway } }));
+    return runCommand(['config', 'check', file, ...flags]);
+  };
+  const { code, stderr } = await check({ routes });
+  assert.equal(code, 0);
+  assert.match(stderr, /^grapevine: warning: gateway\.bffs is not set.*: shop, web\. /);
+  assert.equal(JSON.parse((await check({ routes }, '--json')).stdout).warnings.length, 1);
+  assert.equal((await check({ routes, bffs: ['mobile'] })).stderr, '');
+  assert.equal((await check({ extraRoutes: routes.slice(0, 1) })).stderr, '');
+});
+
 test('config schema describes every option', async () => {
   const schema = JSON.parse((await runCommand(['config', 'schema'])).stdout);
   assert.deepEqual(Object.keys(schema.properties), [

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { bffWarnings } from '@grapevine/shared/config/bff-routes.ts';
 import { type ConfigChange, configChanges } from '@grapevine/shared/config/changes.ts';
 import { type ConfigProblem, type ConfigSources, checkConfig } from '@grapevine/shared/config/load.ts';
 import type { Config } from '@grapevine/shared/config/schema.ts';
@@ -61,6 +62,7 @@ export class ConfigReload {
     this.#written = { text, options: written };
     this.#sinceMs = options.clock.wallMs();
     this.#count = this.#expose(options.metrics);
+    this.#warn();
   }
 
   /** The current configuration. */
@@ -96,6 +98,7 @@ export class ConfigReload {
         report,
         report.applied.length > 0 ? 'the configuration has changed' : 'the configuration has not changed',
       );
+      if (report.applied.length > 0) this.#warn();
       return report;
     } catch (error) {
       const problems = problemsOf(error);
@@ -108,6 +111,10 @@ export class ConfigReload {
         cause: error,
       });
     }
+  }
+
+  #warn(): void {
+    for (const warning of bffWarnings(this.#current.gateway)) this.#options.logger.warn(warning);
   }
 
   #read(): [Config, WrittenConfig] {

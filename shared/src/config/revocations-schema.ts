@@ -1,6 +1,7 @@
 import { z } from 'zod';
-import { allRoutes, type RouteLists } from './all-routes.ts';
+import type { RouteLists } from './all-routes.ts';
 import { type UpstreamLists, upstreamsOf } from './all-upstreams.ts';
+import { routedBffs } from './bff-routes.ts';
 
 export const revocations = z
   .strictObject({
@@ -21,24 +22,14 @@ export const revocations = z
   .prefault({})
   .describe('How the gateway learns which credentials were revoked.');
 
-/** How the paths of each BFF's API begin. An upstream with such a name but other routes is somebody's own service. */
-const apiPaths = { mobile: '/mobile/', web: '/web/', service: '/grapevine.v1.' };
-
 interface GatewayOptions extends RouteLists, UpstreamLists {
   readonly revocations: z.output<typeof revocations>;
 }
 
 /** Returns the names of the upstreams through which a gateway follows the revocations of a cell, or of its only cluster. */
 export function revocationUpstreams(gateway: GatewayOptions, cell?: string): readonly string[] {
-  const routes = allRoutes(gateway);
   const upstreams = upstreamsOf(gateway, cell);
-  const hasApi = ([name, start]: [string, string]): boolean =>
-    upstreams.get(name)?.isBff === true &&
-    routes.some(({ upstream, path }) => upstream === name && path.startsWith(start));
   const names =
-    gateway.revocations.upstreams ??
-    Object.entries(apiPaths)
-      .filter(hasApi)
-      .map(([name]) => name);
+    gateway.revocations.upstreams ?? routedBffs(gateway).filter((name) => upstreams.get(name)?.isBff === true);
   return names.flatMap((name) => upstreams.get(name)?.name ?? []);
 }

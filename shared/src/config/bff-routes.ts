@@ -1,0 +1,26 @@
+import { allRoutes, type RouteLists } from './all-routes.ts';
+import { allUpstreams, type UpstreamLists } from './all-upstreams.ts';
+
+/** How the paths of each BFF's API begin. An upstream with such a name but other routes is somebody's own service. */
+const apiPaths = { mobile: '/mobile/', web: '/web/', service: '/grapevine.v1.' };
+
+/** Returns those of `mobile`, `web` and `service` whose API has a route. */
+export function routedBffs(gateway: RouteLists): readonly string[] {
+  const routes = allRoutes(gateway);
+  return Object.entries(apiPaths)
+    .filter(([name, start]) => routes.some(({ upstream, path }) => upstream === name && path.startsWith(start)))
+    .map(([name]) => name);
+}
+
+/** Returns a warning if upstreams count as BFFs only by default, and their routes do not look like those of one. */
+export function bffWarnings(gateway: RouteLists & UpstreamLists): readonly string[] {
+  if (gateway.bffs !== undefined) return [];
+  const known = routedBffs(gateway);
+  const assumed = new Set(allUpstreams(gateway).flatMap(({ nameInRoutes, isBff }) => (isBff ? [nameInRoutes] : [])));
+  const routed = new Set(allRoutes(gateway).flatMap(({ upstream }) => upstream ?? []));
+  const doubtful = [...routed].filter((name) => assumed.has(name) && !known.includes(name));
+  if (doubtful.length === 0) return [];
+  return [
+    `gateway.bffs is not set, so these upstreams get an identity with which they can call every BFF in the caller's name: ${doubtful.join(', ')}. Set it to the upstreams that are BFFs.`,
+  ];
+}
