@@ -135,7 +135,8 @@ export class Batch {
       else this.#fail(publish, error);
     }
     for (const [publish, error] of full) this.#postpone(publish, error);
-    return unfinished;
+    // Messages that wait for a full queue are left out of a retry, which must not be empty.
+    return this.#stillOpen(sent).length > 0 ? unfinished : undefined;
   }
 
   /** If the time for retries is over, all calls for the topic fail. A later one would overtake this one otherwise. */

@@ -43,6 +43,16 @@ async function until(context, stepMs, isMet) {
   }
 }
 
+test('the outbox keeps the order of calls while it reads a Blob', async () => {
+  const { server, client } = setUp();
+  const outbox = client.outbox({ storage: memoryStorage() });
+  const bodies = [new Blob(['photo']), 1n, 'caption'];
+  void Promise.allSettled(bodies.map((body) => outbox.publish('chat', body)));
+  await outbox.flushed();
+  assert.deepEqual(server.stored, [btoa('photo'), 'caption']);
+  client.close();
+});
+
 describe('a topic whose queue is full', () => {
   beforeEach((context) => context.mock.timers.enable({ apis: ['setTimeout', 'Date'] }));
 
@@ -66,6 +76,23 @@ describe('a topic whose queue is full', () => {
       await client.close();
     });
   }
+
+  test('keeps a message that needs a new token waiting, and sends no empty request', async (context) => {
+    const full = { error: { code: 'QUEUE_FULL', detail: 'Full.', retryable: true } };
+    const forbidden = { error: { code: 'FORBIDDEN', detail: 'No.', retryable: false } };
+    const sizes = [];
+    const fetch = async (_url, { body }) => {
+      const { items } = JSON.parse(body);
+      return Response.json({
+        results: sizes.push(items.length) === 1 ? [full, forbidden] : items.map(() => ({ id: '1' })),
+      });
+    };
+    const client = connect({ url: 'http://gateway.invalid', token: () => `token-${sizes.length}`, fetch });
+    const calls = Promise.all([client.publish('full', 'first'), client.publish('full', 'second')]);
+    await until(context, 50, () => sizes.length === 2);
+    assert.deepEqual(sizes, [2, 2]);
+    await calls;
+  });
 
   test('fails a publish in the end, and one that is aborted immediately', async (context) => {
     const { server, client } = setUp();

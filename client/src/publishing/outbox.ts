@@ -1,13 +1,5 @@
 import { errorFrom, GrapevineError } from '../client-error.ts';
-import {
-  type Draft,
-  draftOf,
-  isBlob,
-  type PublishOptions,
-  readDraft,
-  type UnsentMessage,
-  unsentFrom,
-} from '../message.ts';
+import { type Draft, type PublishOptions, readDraft, type UnsentMessage, unsentFrom } from '../message.ts';
 import type { Subscriptions } from '../reading/subscriptions.ts';
 import type { Api } from '../transport/api.ts';
 import { isTooLarge } from '../transport/json-request.ts';
@@ -70,6 +62,8 @@ export class Outbox {
   /** Ends the wait for a full queue. */
   #waiting: AbortController | undefined;
   #lastPlace = 0;
+  /** Resolves when all calls of `publish` so far have ended. */
+  #storing: Promise<void> | undefined;
   #sending: Promise<void> | undefined;
   /** Whether something may have been stored since `#sending` looked for messages. */
   #isStale = false;
@@ -93,15 +87,11 @@ export class Outbox {
 
   /** Resolves once the message is stored on this device. It is sent in the background. */
   async publish(topic: string, body: unknown, options: PublishOptions = {}): Promise<void> {
-    const draft = isBlob(body) ? await readDraft(topic, body, options) : draftOf(topic, body, options);
-    this.#lastPlace = Math.max(this.#lastPlace + 1, Date.now() * 1_000);
-    const place = String(this.#lastPlace).padStart(placeDigits, '0');
-    const prefix = await this.#prefix();
-    if (prefix === undefined) throw new GrapevineError('SIGNED_OUT', 'No user has signed in.');
-    // The key at the end tells apart what two tabs store in the same moment.
-    await this.#storage.setItem(`${prefix}${place}/${draft.idempotencyKey}`, JSON.stringify(draft));
-    this.#report('waiting', draft);
-    this.#wake();
+    // Reading a `Blob` or writing to the storage takes time, in which a later message must not be sent.
+    const earlier = this.#storing;
+    const storing = Promise.all([readDraft(topic, body, options), earlier]).then(([draft]) => this.#store(draft));
+    this.#storing = storing.catch(() => earlier);
+    await storing;
   }
 
   /** The messages that wait to be sent, oldest first, including those of other tabs. */
@@ -123,6 +113,7 @@ export class Outbox {
 
   /** Resolves when everything has been sent, or the outbox is closed. */
   async flushed(): Promise<void> {
+    await this.#storing;
     while (!this.#closed.signal.aborted && (await this.size()) > 0) await this.#send();
   }
 
@@ -131,6 +122,17 @@ export class Outbox {
     this.#closed.abort();
     this.#waiting?.abort();
     globalThis.document?.removeEventListener('visibilitychange', this.#wake);
+  }
+
+  async #store(draft: Draft): Promise<void> {
+    this.#lastPlace = Math.max(this.#lastPlace + 1, Date.now() * 1_000);
+    const place = String(this.#lastPlace).padStart(placeDigits, '0');
+    const prefix = await this.#prefix();
+    if (prefix === undefined) throw new GrapevineError('SIGNED_OUT', 'No user has signed in.');
+    // The key at the end tells apart what two tabs store in the same moment.
+    await this.#storage.setItem(`${prefix}${place}/${draft.idempotencyKey}`, JSON.stringify(draft));
+    this.#report('waiting', draft);
+    this.#wake();
   }
 
   /** Resolves when nothing waits any more, or the outbox is closed. */

@@ -10,6 +10,7 @@ import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
 import { errorOf, request } from '../clients.ts';
 import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
+import { memoryStorage } from '../grapevine-client/memory-storage.ts';
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
@@ -72,12 +73,35 @@ test('a full group refuses only its own new jobs, each by itself', async () => {
   const order = (idempotencyKey, more) => ({ topic: 'orders', body: 'x', key: 'eu', idempotencyKey, ...more });
   assert.deepEqual(await codesOf([order('a'), order('b'), order('c')]), ['ok', 'ok', 'QUEUE_FULL']);
   const others = [{ key: 'us' }, { topic: 'news' }, { headers: { 'grapevine-group': 'audit' } }];
-  assert.deepEqual(await codesOf([order('d'), order('a'), ...others.map((more, i) => order(`other-${i}`, more))]), [
+  assert.deepEqual(await codesOf([...others.map((more, i) => order(`other-${i}`, more)), order('d'), order('a')]), [
+    ...Array(3).fill('ok'),
     'QUEUE_FULL',
-    ...Array(4).fill('ok'),
+    'ok',
   ]);
   await define('eu', { maxDepth: null });
   assert.deepEqual(await codesOf([order('d')]), ['ok']);
+});
+
+test('a message that the filter of a full group skips does not overtake a job of its topic', async () => {
+  await define('review', { topics: ['drafts'], filter: { headers: { review: 'yes' } }, maxDepth: 1 });
+  const job = { key: 'k', headers: { review: 'yes' } };
+  await client.publish('drafts', 'first', { ...job, acks: 3 });
+  const storage = memoryStorage();
+  const offline = client.outbox({ storage });
+  offline.close();
+  await offline.publish('drafts', 'second', job);
+  await offline.publish('drafts', 'third', { key: 'k' });
+  await offline.publish('notes', 'another topic');
+
+  const outbox = client.outbox({ storage });
+  await until('the other topic is sent', async () => (await outbox.waiting()).every(({ topic }) => topic === 'drafts'));
+  await define('review', { maxDepth: null });
+  await outbox.flushed();
+  const { messages } = await client.messages('drafts');
+  assert.deepEqual(
+    messages.map(({ body }) => body),
+    ['first', 'second', 'third'],
+  );
 });
 
 test('messages that are published in order do not overtake one that has no room', async () => {

@@ -43,10 +43,15 @@ export class DepthLimits implements Admission {
     if (this.#estimates.size === 0) return undefined;
     const taken: DepthEstimate[] = [];
     const refused: number[] = [];
+    const topics = new Set<string>();
     for (const [i, draft] of drafts.entries()) {
-      const estimates = isExempt(draft) ? [] : this.#estimatesFor(draft);
-      if (estimates.some(({ room }) => room <= 0)) refused.push(i);
-      else {
+      if (isExempt(draft)) continue;
+      const estimates = this.#estimatesFor(draft);
+      // A later message of the topic is refused even if it is no job. The sender would otherwise publish it before the refused one.
+      if (topics.has(draft.topic) || estimates.some(({ room }) => room <= 0)) {
+        refused.push(i);
+        topics.add(draft.topic);
+      } else {
         for (const estimate of estimates) estimate.writing++;
         taken.push(...estimates);
       }
@@ -57,8 +62,8 @@ export class DepthLimits implements Admission {
     if (refused.length === 0) return { end };
     end();
     this.refused += refused.length;
-    const topics = [...new Set(refused.map((i) => drafts[i]?.topic))];
-    const found = topics.length === 1 ? `The topic ${topics[0]} has` : `${topics.length} topics of these messages have`;
+    const found =
+      topics.size === 1 ? `The topic ${[...topics][0]} has` : `${topics.size} topics of these messages have`;
     const message = `${found} as many unfinished jobs as a group allows (maxDepth).`;
     return { refused, error: new GrapevineError('QUEUE_FULL', message, { retryAfterSeconds }) };
   }
