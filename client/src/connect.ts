@@ -353,6 +353,7 @@ export class Grapevine {
   close(): void {
     this.#closing.abort();
     this.#subscriptions.close();
+    this.#streams.retire();
     for (const outbox of this.#outboxes) outbox.close();
   }
 

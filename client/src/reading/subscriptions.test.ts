@@ -38,7 +38,9 @@ function start(context) {
       if (type === 'connection_init') send('connection_ack');
       if (type === 'subscribe') server.subscribers.push({ send, cut: () => this.onclose() });
     }
-    close() {}
+    close() {
+      this.readyState = 3;
+    }
   }
   const reported = [];
   const onConnection = (error) => reported.push(error?.code ?? 'online');
@@ -146,4 +148,23 @@ test('many short subscriptions beside a long one stay below the rate of messages
   void client.subscribe('later').next();
   await pass(1);
   assert.equal(server.sockets.length, length, 'the first connection has room again');
+});
+
+test('jobs that are awaited one after another share a WebSocket, which closes when nothing follows', async (context) => {
+  const { server, client, pass } = start(context);
+  const resultOf = async (id) => {
+    const result = client.queue('reports').job(id).result();
+    await pass(0.5);
+    server.subscribers.at(-1).send('next', { data: { event: { id, state: 'done', result: null, progress: null } } });
+    await result;
+    await pass(0.5);
+  };
+  const states = () => server.sockets.map(({ readyState }) => (readyState === 1 ? 'open' : 'closed'));
+  for (const digit of '123') await resultOf(digit.repeat(64));
+  assert.deepEqual(states(), ['open']);
+  await pass(1);
+  assert.deepEqual(states(), ['closed']);
+  await resultOf('4'.repeat(64));
+  client.close();
+  assert.deepEqual(states(), ['closed', 'closed']);
 });

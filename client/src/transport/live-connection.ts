@@ -30,6 +30,11 @@ const messageBurst = 180;
 const messagesPerSecond = 18;
 /** The client pings the server in this interval, in milliseconds. A connection without a response until the next ping is lost. */
 const pingMs = 15_000;
+/**
+ * A connection without subscriptions stays open for this many milliseconds, because the next one often follows: a program adds a job, waits for its
+ * result, and adds another. Standard WebSockets keep Node running, so a program that does not call `close` exits this much later.
+ */
+const lingerMs = 1_000;
 
 /** Messages of the protocol `graphql-transport-ws` that the server sends. */
 interface ServerMessage {
@@ -51,6 +56,8 @@ export class LiveConnection {
   #isPingOpen = false;
   #refuse: (error: GrapevineError) => void = () => undefined;
   #lastId = 0;
+  #lingering: ReturnType<typeof setTimeout> | undefined;
+  #isRetired = false;
   #isLost = false;
   /** Messages that could be sent at `#countedMs`: a token bucket. */
   #allowance = messageBurst;
@@ -85,6 +92,7 @@ export class LiveConnection {
   subscribe(query: string, variables: object, listener: Listener): () => void {
     const id = String(++this.#lastId);
     this.#listeners.set(id, listener);
+    clearTimeout(this.#lingering);
     this.#spend(1);
     this.ready.then(
       () => this.#listeners.has(id) && this.#send({ id, type: 'subscribe', payload: { query, variables } }),
@@ -93,13 +101,15 @@ export class LiveConnection {
     return () => {
       if (!this.#listeners.delete(id) || this.#isLost) return;
       this.#spend(1);
-      if (this.#listeners.size === 0) this.close();
-      else this.ready.then(() => this.#send({ id, type: 'complete' })).catch(() => undefined);
+      this.ready.then(() => this.#send({ id, type: 'complete' })).catch(() => undefined);
+      this.#closeIfUnused();
     };
   }
 
-  closeIfUnused(): void {
-    if (this.#listeners.size === 0) this.close();
+  /** Closes it as soon as it has no subscriptions, without waiting for another. */
+  retire(): void {
+    this.#isRetired = true;
+    this.#closeIfUnused();
   }
 
   close(): void {
@@ -134,7 +144,14 @@ export class LiveConnection {
     const listener = this.#listeners.get(id);
     this.#listeners.delete(id);
     listener?.end(error);
-    this.closeIfUnused();
+    this.#closeIfUnused();
+  }
+
+  #closeIfUnused(): void {
+    if (this.#listeners.size > 0 || this.#isLost) return;
+    clearTimeout(this.#lingering);
+    if (this.#isRetired) this.close();
+    else this.#lingering = setTimeout(this.#leave, lingerMs);
   }
 
   #send(message: object): void {
@@ -151,6 +168,7 @@ export class LiveConnection {
     if (this.#isLost) return;
     this.#isLost = true;
     clearInterval(this.#heartbeat);
+    clearTimeout(this.#lingering);
     globalThis.removeEventListener?.('pagehide', this.#leave);
     const error = new GrapevineError('CONNECTION_FAILED', 'The connection was lost.');
     this.#refuse(error);

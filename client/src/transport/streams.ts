@@ -54,8 +54,13 @@ export class Streams {
   switchToken(token: string | undefined): void {
     if (token === this.#token) return;
     this.#token = token;
-    this.#connections = [];
+    this.retire();
     for (const interrupt of this.#interrupts) interrupt();
+  }
+
+  /** Closes each connection as soon as its streams have ended. Later streams get new ones. */
+  retire(): void {
+    for (const connection of this.#connections.splice(0)) connection.retire();
   }
 
   /**
@@ -165,7 +170,7 @@ export class Streams {
         // Browsers hide why a WebSocket was refused. This request gets the reason, and a new token if the last one has expired.
         await this.#api.graphql(documents.ping, {}, { signal, retryForMs: 0 });
         const connection = this.#connection(await this.#access(signal));
-        await unlessAborted(connection.ready, signal).finally(() => signal.aborted && connection.closeIfUnused());
+        await unlessAborted(connection.ready, signal).finally(() => signal.aborted && connection.retire());
         return;
       } catch (error) {
         if (!(error instanceof GrapevineError) || !error.retryable) throw error;
