@@ -1,7 +1,5 @@
 /** `grapevine/verifier`: checks proofs on the reader's own machine, browsers included. */
 // biome-ignore-all lint/performance/noBarrelFile: this is an entry of the package.
-import './older-platforms.ts';
-
 export type { Entry } from '../../shared/src/log/entry.ts';
 export type { SignedHead } from '../../shared/src/log/head.ts';
 export { type AuditOptions, AuditStateError, auditLogs } from '../../shared/src/verifier/audit/audit-logs.ts';

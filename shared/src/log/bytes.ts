@@ -1,4 +1,5 @@
 /** Reads and writes big-endian fields with bounds checks. All formats on disk and on the wire use it. */
+import { bytesToHex, hexToBytes } from '@noble/hashes/utils.js';
 import { DecodeError } from './decode-error.ts';
 import { maxPooledBytes, pooledBytes } from './pooled-bytes.ts';
 
@@ -12,15 +13,15 @@ const scratch = new DataView(new ArrayBuffer(8));
 const utf8Decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 const utf8Encoder = new TextEncoder();
 
-/** Lower-case hexadecimal digits, two per byte. */
+/** Lower-case hexadecimal digits, two per byte. Unlike the method `toHex`, it also works before Node 25, where the verifier runs. */
 export function toHex(bytes: Uint8Array): string {
-  return bytes.toHex();
+  return bytesToHex(bytes);
 }
 
 /** Decodes lower-case hexadecimal digits. Throws `DecodeError` for anything that `toHex` does not return. */
 export function fromHex(text: string): Uint8Array {
   if (text.length % 2 !== 0 || !/^[0-9a-f]*$/.test(text)) throw notHex(text);
-  return Uint8Array.fromHex(text);
+  return hexToBytes(text);
 }
 
 function notHex(text: string): DecodeError {

@@ -57,12 +57,19 @@ export function verifyMessageProof(document: unknown): ProvenMessage | Refused {
 /** The entry that hashes to the id; undefined if it has been erased. */
 function entryOf({ id, entry }: MessageProof): Entry | undefined {
   if (typeof entry !== 'string') return undefined;
-  const bytes = decoded('document', () => Uint8Array.fromBase64(entry, { lastChunkHandling: 'strict' }));
+  const bytes = fromBase64(entry);
   const leafHash = hash.leaf(bytes);
   if (toHex(leafHash) !== id) {
     throw new Refusal('id', `The entry's bytes hash to ${toHex(leafHash)}, expected the id ${id}.`);
   }
   return decoded('entry', () => decodeEntry(bytes));
+}
+
+/** Decodes text that the schema has accepted as base64. `Uint8Array.fromBase64` is missing before Node 25. */
+function fromBase64(text: string): Uint8Array {
+  const binary = atob(text);
+  if (btoa(binary) !== text) throw new Refusal('document', 'entry: expected base64 whose unused bits are zero.');
+  return Uint8Array.from(binary, (character) => character.charCodeAt(0));
 }
 
 function requireEqual(what: string, found: Readonly<Record<string, string | number>>): void {
