@@ -10,5 +10,6 @@ export default defineConfig({
     // The page's policy allows no data: fonts or scripts, and a file of its own is cached for good.
     assetsInlineLimit: 0,
     modulePreload: false,
+    license: { fileName: 'licenses.txt' },
   },
 });

@@ -11,6 +11,7 @@ import process from 'node:process';
 import { commitOf } from '../../shared/src/process/release.ts';
 import { bundle } from './bundle.ts';
 import { buildLibraries } from './libraries.ts';
+import { writeLicenses } from './licenses.ts';
 import { programEntries } from './program-entries.ts';
 
 const root = join(import.meta.dirname, '../..');
@@ -20,15 +21,15 @@ const output = join(root, `node_modules/.cache/package-${process.pid}`);
 /** Builds without git, such as the image's, get the commit as a variable. */
 const commit = process.env['GRAPEVINE_COMMIT'] || commitOf(root);
 
-/** Files that services read beside their code. */
+/** Files that are copied as they are. Services read the first two beside their code. */
 const assets = [
   'bff-web/graphiql/*.js',
   'bff-web/console/dist',
-  // For users, who generate clients from it.
+  // The manual of release 0.2.0 tells users to generate their clients from this copy.
   'bff-service/proto',
 ];
 
-await bundle({
+const inPrograms = await bundle({
   entries: programEntries,
   dir: output,
   platform: 'node',
@@ -38,7 +39,8 @@ await bundle({
   relocate: (code, path) =>
     code.replaceAll('import.meta.url', `new URL('../../${relative(root, path)}', import.meta.url)`),
 });
-await buildLibraries(output);
+const inLibraries = await buildLibraries(output);
+writeLicenses(output, [...inPrograms, ...inLibraries]);
 for (const asset of globSync(assets, { cwd: root })) {
   cpSync(join(root, asset), join(output, asset), { recursive: true });
 }

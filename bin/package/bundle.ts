@@ -11,12 +11,19 @@ export interface BundleOptions {
   /** Expressions that replace global names. */
   readonly define?: Readonly<Record<string, string>>;
   /** Returns the code of a source that finds other files relative to itself, so that it still does in the bundle. */
-  readonly relocate: (code: string, path: string) => string;
+  readonly relocate?: (code: string, path: string) => string;
 }
 
-/** Bundles sources of this repository with their libraries. Throws if rolldown has a warning. */
-export async function bundle({ entries, dir, platform, shared, define = {}, relocate }: BundleOptions): Promise<void> {
-  const build = await rolldown({
+/** Bundles sources of this repository with their libraries, and returns the paths of all files that went in. Throws if rolldown has a warning. */
+export async function bundle({
+  entries,
+  dir,
+  platform,
+  shared,
+  define = {},
+  relocate,
+}: BundleOptions): Promise<string[]> {
+  await using build = await rolldown({
     input: { ...entries },
     transform: { define: { ...define } },
     platform,
@@ -27,7 +34,7 @@ export async function bundle({ entries, dir, platform, shared, define = {}, relo
       {
         name: 'relocate',
         transform: (code, path) =>
-          path.includes('node_modules') || !code.includes('import.meta.') ? undefined : relocate(code, path),
+          path.includes('node_modules') || !code.includes('import.meta.') ? undefined : relocate?.(code, path),
       },
     ],
     onLog: (level, log) => {
@@ -35,7 +42,7 @@ export async function bundle({ entries, dir, platform, shared, define = {}, relo
       if (level === 'warn' && log.code !== 'EVAL') throw new Error(`${Object.values(entries)}: ${log.message}`);
     },
   });
-  await build.write({
+  const { output } = await build.write({
     dir,
     format: 'esm',
     chunkFileNames: shared,
@@ -44,4 +51,5 @@ export async function bundle({ entries, dir, platform, shared, define = {}, relo
     // A single character beyond Latin-1 would make the engine use two bytes for each character of a file.
     charset: 'ascii',
   });
+  return output.flatMap((file) => (file.type === 'chunk' ? file.moduleIds : []));
 }

@@ -14,19 +14,19 @@ const libraries = [
   { name: 'verifier', entry: 'bin/package/verifier.ts', platform: 'neutral' },
 ] as const;
 
-/** Writes the libraries and their type declarations to `dist`, where `exports` of package.json expects them. */
-export async function buildLibraries(dist: string): Promise<void> {
+/**
+ * Writes the libraries and their type declarations to `dist`, where `exports` of package.json expects them. Returns the paths of the
+ * files that were bundled.
+ */
+export async function buildLibraries(dist: string): Promise<string[]> {
+  const bundled: string[] = [];
   for (const { name, entry, platform } of libraries) {
-    await bundle({
-      entries: { [name]: join(root, entry) },
-      dir: dist,
-      platform,
-      shared: '[name]-[hash].js',
-      relocate: (code) => code,
-    });
+    const entries = { [name]: join(root, entry) };
+    bundled.push(...(await bundle({ entries, dir: dist, platform, shared: '[name]-[hash].js' })));
   }
   const tsc = join(root, 'node_modules/typescript/bin/tsc');
   const settings = ['--project', join(import.meta.dirname, 'types.json'), '--outDir', join(dist, 'types')];
   const { status } = spawnSync(process.execPath, [tsc, ...settings], { stdio: 'inherit' });
   if (status !== 0) throw new Error('The type declarations cannot be made.');
+  return bundled;
 }

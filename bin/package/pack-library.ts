@@ -9,6 +9,7 @@ import { join, resolve } from 'node:path';
 import process from 'node:process';
 import complete from '../../package.json' with { type: 'json' };
 import { buildLibraries } from './libraries.ts';
+import { writeLicenses } from './licenses.ts';
 
 const root = join(import.meta.dirname, '../..');
 const [destination = '.'] = process.argv.slice(2);
@@ -34,7 +35,8 @@ const documents = {
 };
 
 using folder = mkdtempDisposableSync(join(tmpdir(), 'grapevine-library-'));
-await buildLibraries(join(folder.path, 'dist'));
+const dist = join(folder.path, 'dist');
+writeLicenses(dist, await buildLibraries(dist));
 for (const [name, source] of Object.entries(documents)) cpSync(join(root, source), join(folder.path, name));
 writeFileSync(join(folder.path, 'package.json'), `${JSON.stringify(manifest, undefined, 2)}\n`);
 execFileSync('npm', ['pack', '--loglevel=warn', '--pack-destination', resolve(destination)], {
