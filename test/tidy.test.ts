@@ -5,7 +5,7 @@ import { root } from './runner/test-files.ts';
 import { checkCircles } from './tidy/circles.ts';
 import { checkDeadFiles, checkFileNames } from './tidy/files.ts';
 import { checkBrowserCode, checkCores, checkLayering, checkProcessUse } from './tidy/layering.ts';
-import { checkLinks } from './tidy/links.ts';
+import { checkLinks, checkPackageLinks } from './tidy/links.ts';
 import { checkDependencies, checkVersions } from './tidy/packages.ts';
 import { makeSourceTree, readSourceTree, type SourceTree } from './tidy/source-tree.ts';
 import { checkText } from './tidy/text.ts';
@@ -118,6 +118,17 @@ const rules: readonly {
       'cli/src/e.ts': "const hints = ['See docs/a.md#a-b-c.', 'See docs/a.md#f.'];",
     },
     found: [/^docs\/a\.md: docs\/gone\.md does not exist/, /^docs\/a\.md: .* #d;/, /^cli\/src\/e\.ts: .* #f;/],
+  },
+  {
+    name: 'pages of the package link only to its files',
+    check: checkPackageLinks,
+    broken: {
+      'package.json': '{"files": ["docs", "deploy/a.yml"]}',
+      'README.md': '[good](docs/a.md#a) [good](docs/) [bad](docs-old/a.md)',
+      'docs/a.md': '[good](../deploy/a.yml) [good](../README.md#a) ![bad](../test/a.png)',
+      'test/b.md': '[good](a.png)',
+    },
+    found: [/^README\.md: the package lacks docs-old\/a\.md/, /^docs\/a\.md: the package lacks test\/a\.png/],
   },
   {
     name: 'versions are exact',

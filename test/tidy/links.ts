@@ -28,6 +28,23 @@ export function checkLinks(tree: SourceTree, root: string): string[] {
   return problems;
 }
 
+/** The pages in the package link only to files that it has too. */
+export function checkPackageLinks(tree: SourceTree): string[] {
+  const { files }: { readonly files: readonly string[] } = JSON.parse(tree.get('package.json')?.text ?? '');
+  // npm always adds the first two.
+  const isPacked = (path: string): boolean =>
+    ['README.md', 'LICENSE', ...files].some((entry) => `${path}/`.startsWith(`${entry}/`));
+  const pages = [...tree.values()].filter(({ path }) => path.endsWith('.md') && isPacked(path));
+  return pages.flatMap((page) =>
+    linksOf(page)
+      .filter((link) => !isPacked(link.replace(/#.*/, '')))
+      .map(
+        (link) =>
+          `${page.path}: the package lacks ${link}; name it without a link, or add it to "files" in package.json`,
+      ),
+  );
+}
+
 /** Returns the targets, relative to the root. */
 function linksOf({ path, text }: SourceFile): string[] {
   if (!path.endsWith('.md')) return [...text.matchAll(namedPage)].map(([, link = '']) => link);

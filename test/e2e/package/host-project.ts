@@ -1,13 +1,15 @@
 /** Installs the package in a project of its own, outside this repository, as users do. */
+import assert from 'node:assert/strict';
 import { type ChildProcessByStdio, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { mkdir, symlink, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { promisify } from 'node:util';
 import { freeBasePort } from '../../fixtures/free-base-port.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { root } from '../../runner/test-files.ts';
 import { freshEnvironment } from '../readme/npm-start.ts';
 
 /** Uses the libraries: publishes, subscribes, reads and verifies. */
@@ -84,10 +86,29 @@ export class HostProject implements AsyncDisposable {
     return this.#machine.run(this.path, file, ...args);
   }
 
-  /** Starts a cluster with these flags of `up`. It does not use npx, which passes no signals on. */
-  async up(...flags: readonly string[]): Promise<HostCluster> {
-    const args = ['up', '--json', '--base-port', `${await freeBasePort(3)}`, ...flags];
-    const child = this.#machine.start(this.path, 'node_modules/.bin/grapevine', ...args);
+  start(file: string, ...args: readonly string[]): ChildProcessByStdio<null, Readable, null> {
+    return this.#machine.start(this.path, file, ...args);
+  }
+
+  /** Makes packages of this repository available, as if the project had installed them. */
+  async link(...names: readonly string[]): Promise<void> {
+    for (const name of names) {
+      const link = join(this.path, 'node_modules', name);
+      await mkdir(dirname(link), { recursive: true });
+      await symlink(join(root, 'node_modules', name), link);
+    }
+  }
+
+  /** Starts a cluster with these flags of `up`. */
+  up(...flags: readonly string[]): Promise<HostCluster> {
+    return this.upBy(`npx grapevine up ${flags.join(' ')}`);
+  }
+
+  /** Starts a cluster on free ports by a line of the manual. It leaves out npx, which passes no signals on. */
+  async upBy(commandLine: string): Promise<HostCluster> {
+    const up = `exec node_modules/.bin/grapevine up --json --base-port ${await freeBasePort(3)}`;
+    assert.ok(commandLine.includes('npx grapevine up'), commandLine);
+    const child = this.start('bash', '-c', commandLine.replace('npx grapevine up', up));
     const ended = once(child, 'exit');
     for await (const line of createInterface(child.stdout)) {
       const { event, gateway, tokens } = JSON.parse(line);

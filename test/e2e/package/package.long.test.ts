@@ -1,13 +1,15 @@
 /** The packages work where their users put them: in a folder of their own, outside this repository. */
 import assert from 'node:assert/strict';
-import { existsSync } from 'node:fs';
-import { mkdir, readdir, readFile, symlink, writeFile } from 'node:fs/promises';
+import { once } from 'node:events';
+import { globSync, readFileSync } from 'node:fs';
+import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { connect } from '@grapevine/client/connect.ts';
 import complete from '../../../package.json' with { type: 'json' };
 import { CookieJar } from '../../fixtures/cookie-jar.ts';
+import { freeBasePort } from '../../fixtures/free-base-port.ts';
 import { startOpenIdProvider } from '../../fixtures/openid-provider.ts';
 import { outboxGuide } from '../../fixtures/outbox-guide.ts';
 import { PostgresServer } from '../../fixtures/postgres-server.ts';
@@ -15,6 +17,9 @@ import { S3Server } from '../../fixtures/s3-server.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
 import { root } from '../../runner/test-files.ts';
+import { checkLinks } from '../../tidy/links.ts';
+import { makeSourceTree } from '../../tidy/source-tree.ts';
+import { followFirstPage } from './first-page.ts';
 import { HostMachine, type HostProject } from './host-project.ts';
 
 const node = join(root, 'node_modules/.bin/node');
@@ -24,6 +29,8 @@ let s3: S3Server;
 /** Projects with the complete package, and with the library alone. */
 let project: HostProject;
 let libraryProject: HostProject;
+/** Creates another project with the complete package. */
+let installPackage: () => Promise<HostProject>;
 
 before(async () => {
   // First, because it sets the variables that the projects inherit.
@@ -33,7 +40,8 @@ before(async () => {
   await machine.run(root, 'npm', 'pack', '--pack-destination', folder);
   await machine.run(root, 'npm', 'run', 'pack:library', folder);
   const tarball = (name: string) => join(folder, `${name}-${complete.version}.tgz`);
-  project = resources.use(await machine.install(tarball('grapevine')));
+  installPackage = () => machine.install(tarball('grapevine'));
+  project = resources.use(await installPackage());
   libraryProject = resources.use(await machine.install(`grapevine@file:${tarball('grapevine-library')}`));
 });
 
@@ -101,17 +109,55 @@ test('the library installs nothing else, by the command in its README', async ()
   assert.ok(readme.includes(`npm install grapevine@file:grapevine-library-${complete.version}.tgz`));
 });
 
-test('each package has the files to which its README links', async () => {
+test('all links and pictures in the pages of each package lead to its own files and headings', async () => {
   for (const { path } of [project, libraryProject]) {
     const folder = join(path, 'node_modules/grapevine');
-    const readme = await readFile(join(folder, 'README.md'), 'utf8');
-    const links = [...readme.matchAll(/\]\((?!https?:)([^)#]+)/g)].map(([, link]) => link);
-    assert.ok(links.length > 0);
-    assert.deepEqual(
-      links.filter((link) => !existsSync(join(folder, link))),
-      [],
-    );
+    const pages = globSync('**/*.md', { cwd: folder }).map((page) => [page, readFileSync(join(folder, page), 'utf8')]);
+    assert.ok(pages.length > 1);
+    assert.deepEqual(checkLinks(makeSourceTree(Object.fromEntries(pages)), folder), []);
   }
+});
+
+test('each package has the licences of the code that it bundles', async () => {
+  const read = ({ path }: HostProject, file: string) =>
+    readFile(join(path, 'node_modules/grapevine/dist', file), 'utf8');
+  assert.match(await read(project, 'licenses.txt'), /^express [\d.]+ \(MIT\)\n\n.*?Copyright/ms);
+  assert.match(await read(project, 'bff-web/console/dist/licenses.txt'), /preact/);
+  assert.match(await read(libraryProject, 'licenses.txt'), /^@noble\/hashes [\d.]+ \(MIT\)\n\n.*?Copyright/ms);
+});
+
+test('the first page of the client guide shows its own message, and one that is published while it is open', async () => {
+  await using fresh = await installPackage();
+  assert.deepEqual(await followFirstPage(fresh), ['ada: Hello', 'operator: Hi, Ada']);
+});
+
+test('a copy of the chat example runs in a project with the packages that the list of examples names', async () => {
+  await using fresh = await installPackage();
+  const examples = await readFile(join(fresh.path, 'node_modules/grapevine/docs/examples/README.md'), 'utf8');
+  const [, copy, packages, main] = /^(cp .*\/chat .*)\nnpm install (.*)\nnode (\S+)/m.exec(examples);
+  await fresh.run('sh', '-c', copy);
+  await fresh.link(...packages.split(' '));
+  const port = await freeBasePort(1);
+  const chat = fresh.start('env', `PORT=${port}`, node, main);
+  const ended = once(chat, 'exit');
+  try {
+    assert.match(String(await Promise.race([once(chat.stdout, 'data'), ended])), /^The chat is at/);
+    assert.match(await (await fetch(`http://localhost:${port}`)).text(), /<script type="module"/);
+  } finally {
+    chat.kill();
+    await ended;
+  }
+});
+
+test('importing the libraries adds nothing to Uint8Array, whose methods other packages detect', async () => {
+  const program = `
+    for (const name of ['fromHex', 'fromBase64']) delete Uint8Array[name];
+    for (const name of ['toHex', 'toBase64']) delete Uint8Array.prototype[name];
+    const names = () => [Uint8Array, Uint8Array.prototype].flatMap(Object.getOwnPropertyNames);
+    const before = names();
+    for (const name of ['client', 'server', 'verifier']) await import('grapevine/' + name);
+    console.log(JSON.stringify(names().filter((name) => !before.includes(name))));`;
+  assert.deepEqual(JSON.parse((await project.run('node', '--input-type=module', '--eval', program)).stdout), []);
 });
 
 test("the libraries of both packages, and the examples of the library's README, work in a strict TypeScript project", async () => {
@@ -139,10 +185,7 @@ test("the libraries of both packages, and the examples of the library's README, 
   const compiler = join(root, 'node_modules/typescript/bin/tsc');
   const options = ['--strict', '--skipLibCheck', 'false', '--noEmit', '--target', 'es2022', '--lib', 'es2022,dom'];
   for (const one of [project, libraryProject]) {
-    await mkdir(join(one.path, 'node_modules/@types'));
-    for (const name of ['react', '@types/react']) {
-      await symlink(join(root, 'node_modules', name), join(one.path, 'node_modules', name));
-    }
+    await one.link('react', '@types/react');
     for (const [name, text] of Object.entries(files)) await writeFile(join(one.path, name), text);
     for (const modules of [['nodenext'], ['esnext', '--moduleResolution', 'bundler']]) {
       await one.run(node, compiler, ...options, '--jsx', 'react-jsx', '--module', ...modules, ...Object.keys(files));
