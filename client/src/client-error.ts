@@ -1,4 +1,5 @@
-/** The retryable codes of the error catalogue, and our own for calls without a response. A test compares them with the catalogue. */
+// A test compares them with the catalogue.
+/** The retryable codes of the error catalogue, and `CONNECTION_FAILED` for calls without a response. */
 const retryableCodes = [
   'ARCHIVE_UNAVAILABLE',
   'CONNECTION_FAILED',

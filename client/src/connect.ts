@@ -124,7 +124,7 @@ export interface Publication extends PublishOptions {
   readonly body: unknown;
 }
 
-/** What became of it: it was stored with this id, or refused for good. */
+/** What became of a message of `publishAll`: it was stored with this id, or refused for good. */
 export type PublishResult =
   | { readonly id: string; readonly idMayChange: boolean; readonly error?: undefined }
   | { readonly id?: undefined; readonly error: GrapevineError };
@@ -141,6 +141,7 @@ export function connect(options: ConnectOptions): Grapevine {
   return new Grapevine(options);
 }
 
+/** The client that `connect` returns. Create one for each gateway and user, and share it. */
 export class Grapevine {
   readonly #api: Api;
   readonly #streams: Streams;

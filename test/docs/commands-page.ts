@@ -7,7 +7,8 @@ type Command = ReturnType<typeof buildProgram>;
 
 const introduction = `# Commands
 
-With the package installed, run \`npx grapevine COMMAND\`; in a checkout, \`bin/grapevine.js COMMAND\`. \`--help\` after a command prints its part of this page.
+With the package installed, run \`npx grapevine COMMAND\`; in a checkout, \`bin/grapevine.js COMMAND\`. \`--help\` after a command prints its part of this page,
+and \`grapevine --version\` the release and its commit.
 
 \`node test/docs/main.ts\` generates this page from the definitions in \`cli/src/commands\`.`;
 
@@ -22,49 +23,52 @@ export function commandsPage(): string {
   const program = buildProgram(context, () => undefined);
   const commands = subcommandsOf(program);
   const groups = [...Map.groupBy(commands, (command) => command.helpGroup().replace(/:$/, ''))];
-  const withTarget = commands.filter(hasTarget).slice(0, 1);
+  const overview = groups.flatMap(([group, members]) => [[`**${group}**`, ''], ...members.map(overviewRow)]);
+  const targetRows = commands
+    .filter(hasTarget)
+    .slice(0, 1)
+    .flatMap((one) => optionRows(one, (flag) => targetFlags.includes(flag)));
   return `${blocks(
     introduction,
-    overview(commands),
+    table(['command', 'description'], overview),
     ...notesOf(program),
     `## ${targetHeading}`,
-    ...withTarget.map((command) => optionTable(command, (flag) => targetFlags.includes(flag))),
-    ...groups.flatMap(([group, members]) => [`## ${group}`, ...members.map(commandText)]),
+    table(['option', 'description'], targetRows),
+    ...groups.flatMap(([group, members]) => [`## ${group}`, ...members.map((one) => commandText(one, '###'))]),
   )}\n`;
 }
 
-function commandText(command: Command): string {
+function commandText(command: Command, headingMark: string): string {
   const subcommands = subcommandsOf(command);
   const help = command.createHelp();
-  const parameters = command.registeredArguments.map((one) => [code(one.name()), prose(help.argumentDescription(one))]);
-  const isShared = (flag: string): boolean => hasTarget(command) && targetFlags.includes(flag);
+  const shared = hasTarget(command) ? targetFlags : [];
+  const rows = [
+    ...command.registeredArguments.map((one) => [code(one.name()), prose(help.argumentDescription(one))]),
+    ...optionRows(command, (flag) => !shared.includes(flag)),
+    ...(shared.length === 0 ? [] : [[shared.map(code).join(', '), linkTo(targetHeading, 'the cluster to use')]]),
+  ];
   return blocks(
-    `### ${code(nameOf(command))}`,
+    `${headingMark} ${code(nameOf(command))}`,
     prose(command.description()),
-    subcommands.length === 0 ? codeBlock('text', help.commandUsage(command)) : overview(subcommands),
-    table(['argument', 'description'], parameters),
-    optionTable(command, (flag) => !isShared(flag)),
-    hasTarget(command)
-      ? `It ${linkTo(targetHeading, 'chooses the cluster')} by ${new Intl.ListFormat('en-GB').format(targetFlags.map(code))}.`
-      : '',
+    table(['command', 'description'], subcommands.map(overviewRow)),
+    command.registeredArguments.length === 0 ? '' : codeBlock('text', help.commandUsage(command)),
+    table([command.registeredArguments.length === 0 ? 'option' : 'argument or option', 'description'], rows),
     ...notesOf(command),
-    ...subcommands.map(commandText),
+    ...subcommands.map((one) => commandText(one, `${headingMark}#`)),
   );
 }
 
-function overview(commands: readonly Command[]): string {
-  const rows = commands.map((one) => [linkTo(nameOf(one), code(one.name())), prose(one.description())]);
-  return table(['command', 'description'], rows);
+function overviewRow(command: Command): readonly string[] {
+  return [linkTo(nameOf(command), code(command.name())), prose(command.description())];
 }
 
-function optionTable(command: Command, includes: (flag: string) => boolean): string {
-  const rows = command.options
+function optionRows(command: Command, includes: (flag: string) => boolean): readonly (readonly string[])[] {
+  return command.options
     .filter(({ hidden, long = '' }) => !hidden && includes(long))
     .map((option) => [
       code(option.flags),
       `${option.mandatory && option.defaultValue === undefined ? 'required: ' : ''}${prose(command.createHelp().optionDescription(option))}`,
     ]);
-  return table(['option', 'description'], rows);
 }
 
 /** Returns the text that the help prints after the options: paragraphs, then examples. */
@@ -79,7 +83,8 @@ function notesOf(command: Command): readonly string[] {
     ?.trimEnd()
     .replace(/^ {2}/gm, '')
     .replace(/(\S {2,})(?=[a-z])/g, '$1# ');
-  return [...paragraphs.map(prose), lines === undefined ? '' : codeBlock('sh', lines)];
+  const linked = paragraphs.map((text) => prose(text).replace(/\bdocs\/([\w-]+\.md)/g, '[$&](../$1)'));
+  return [...linked, codeBlock('sh', lines ?? '')];
 }
 
 function subcommandsOf(command: Command): readonly Command[] {

@@ -11,17 +11,22 @@ export interface Section {
   readonly form: string | undefined;
   readonly description: string | undefined;
   readonly schema: Schema;
+  /** Further places that have the same options. */
+  readonly otherPaths: (readonly string[])[];
 }
+
+type Place = Omit<Section, 'otherPaths'>;
 
 /** Returns the sections from top to bottom. Options that several places have, such as those of `tls`, are only listed at the first. */
 export function configSections(): readonly Section[] {
   const root = z.toJSONSchema(configSchema, { io: 'input', unrepresentable: 'any' });
-  const sections = sectionsBelow({ path: [], form: undefined, description: undefined, schema: root });
   const listed = new Map<string, Section>();
-  for (const section of sections) {
-    if (!listed.has(shapeOf(section.schema))) listed.set(shapeOf(section.schema), section);
-  }
-  return [...listed.values()];
+  addSections({ path: [], form: undefined, description: undefined, schema: root }, listed);
+  const sections = [...listed.values()];
+  // A section inside a form names that form only if its path is ambiguous.
+  const needsForm = ({ path, form, schema }: Section): boolean =>
+    form === nameOfForm(schema) || sections.filter((other) => other.path.join() === path.join()).length > 1;
+  return sections.map((section) => (needsForm(section) ? section : { ...section, form: undefined }));
 }
 
 /** Equal for objects with the same options. */
@@ -48,18 +53,24 @@ export function isSchema(value: unknown): value is Schema {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-function sectionsBelow(at: Section): readonly Section[] {
-  const { path, form, schema } = at;
+/** Adds the sections at and below a place to `listed`, by their shapes. */
+function addSections(place: Place, listed: Map<string, Section>): void {
+  const { path, form, schema } = place;
   const forms = formsOf(schema);
   if (forms.length > 1) {
-    return forms.flatMap((one) => sectionsBelow({ path, form: nameOfForm(one), description: undefined, schema: one }));
+    for (const one of forms) addSections({ path, form: nameOfForm(one), description: undefined, schema: one }, listed);
+    return;
   }
   const options = optionsOf(schema).filter(([, option]) => option.const === undefined);
-  const below = [['[]', schema.items], ['NAME', schema.additionalProperties], ...options] as const;
-  const inner = below.flatMap(([step, one]) => {
-    if (!isSchema(one)) return [];
-    const description = one.description ?? (options.length === 0 ? at.description : undefined);
-    return sectionsBelow({ path: [...path, step], form, description, schema: one });
-  });
-  return options.length === 0 ? inner : [at, ...inner];
+  const earlier = listed.get(shapeOf(schema));
+  if (earlier !== undefined) {
+    earlier.otherPaths.push(path);
+    return;
+  }
+  if (options.length > 0) listed.set(shapeOf(schema), { ...place, otherPaths: [] });
+  for (const [step, one] of [['[]', schema.items], ['NAME', schema.additionalProperties], ...options] as const) {
+    if (!isSchema(one)) continue;
+    const description = one.description ?? (options.length === 0 ? place.description : undefined);
+    addSections({ path: [...path, step], form, description, schema: one }, listed);
+  }
 }

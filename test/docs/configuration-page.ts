@@ -25,6 +25,7 @@ gateway:
 
 - The value of a variable is YAML, so it can also be a list or a whole section: \`GRAPEVINE_NODE__SEEDS='[a.example:7201, b.example:7201]'\`. Options in the items of a list
   have no variables of their own.
+- Options without a default are optional, unless they are marked as required.
 - \`NAME\` stands for a name that you choose, and \`[]\` for an item of a list. Names of options end with their unit: \`Ms\` is milliseconds.
 - Sections with the same options, such as \`node.tls\` and \`bffWeb.tls\`, link to one table. The names of their variables follow their own paths.
 - [\`grapevine config check\`](commands.md#grapevine-config-check) lists all problems of a file, and [\`grapevine config schema\`](commands.md#grapevine-config-schema) prints a
@@ -56,8 +57,11 @@ export function configurationPage(): string {
 }
 
 function sectionText(section: Section, find: FindSection): string {
-  const { path, description = '', schema } = section;
-  const rows = optionsOf(schema).map(([name, option]) => {
+  const { path, form, description = '', schema, otherPaths } = section;
+  const others = form === undefined ? [...new Set(otherPaths.map(nameOf))] : [];
+  const { additionalProperties: further } = schema;
+  const named = isSchema(further) ? [['NAME', { description: 'Any further one.', ...further }] as const] : [];
+  const rows = [...optionsOf(schema), ...named].map(([name, option]) => {
     const variable = option.properties === undefined ? variableOf([...path, name]) : undefined;
     return [
       code(name),
@@ -69,14 +73,18 @@ function sectionText(section: Section, find: FindSection): string {
   return blocks(
     `${path.length > 1 ? '###' : '##'} ${headingOf(section)}`,
     prose(description),
+    others.length === 0 ? '' : `The same options are in ${new Intl.ListFormat('en-GB').format(others)}.`,
     table(['option', 'values', 'default', 'description and variable'], rows),
   );
 }
 
 function headingOf({ path, form }: Section): string {
   if (path.length === 0) return 'Top level';
-  const name = code(path.join('.').replaceAll('.[]', '[]'));
-  return form === undefined ? name : `${name} with ${code(form)}`;
+  return form === undefined ? nameOf(path) : `${nameOf(path)} with ${code(form)}`;
+}
+
+function nameOf(path: readonly string[]): string {
+  return code(path.join('.').replaceAll('.[]', '[]'));
 }
 
 /** Undefined for options at the top level and in lists, which no variable can set. */
@@ -85,15 +93,18 @@ function variableOf(path: readonly string[]): string | undefined {
   return `GRAPEVINE_${path.map((step) => step.replace(/(?<=[a-z0-9])[A-Z]/g, '_$&').toUpperCase()).join('__')}`;
 }
 
-function defaultOf({ default: value }: Schema): string {
-  if (value === undefined) return '';
+function defaultOf(schema: Schema): string {
+  const { default: value } = schema;
+  // The default of a section would hide those of its options, which also apply.
+  if (value === undefined || optionsOf(schema).some(([, option]) => option.default !== undefined)) return '';
   const text = stringify(value, { collectionStyle: 'flow', flowCollectionPadding: false, lineWidth: 0 }).trim();
   if (text === '{}') return '';
   return text.length > longestDefault ? 'built in' : code(text);
 }
 
 function valuesOf(schema: Schema, find: FindSection): string {
-  const forms = formsOf(schema);
+  // Lists come last, so that the other forms do not read as their items.
+  const forms = formsOf(schema).toSorted((a, b) => Number(a.type === 'array') - Number(b.type === 'array'));
   const texts = forms.flatMap((form) => {
     const choices = form.enum ?? (form.const === undefined ? undefined : [form.const]);
     if (choices !== undefined) return choices.map((choice) => code(String(choice)));

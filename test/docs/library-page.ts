@@ -1,9 +1,10 @@
 import { join } from 'node:path';
 import ts from 'typescript';
 import { root } from '../runner/test-files.ts';
-import { commentOf, type Declaration, type Export, exportsOf, parse } from './declarations.ts';
-import { blocks, code, codeBlock, linkTo, prose, table } from './markdown.ts';
-import { membersOf, mentionedBy, signatureOf, typeOf } from './signatures.ts';
+import { type Declaration, type Export, exportsOf, parse } from './declarations.ts';
+import { type Entry, entryText, shownOf } from './library-entry.ts';
+import { blocks, code, linkTo, table } from './markdown.ts';
+import { mentionedBy, shapeOf } from './members.ts';
 
 const modules = [
   {
@@ -26,97 +27,73 @@ const modules = [
 
 const introduction = `# Library
 
-Everything that the package exports.
+Everything that the package exports. A \`signal\` among the options of a call is an \`AbortSignal\` that ends it.
 
 \`node test/docs/main.ts\` generates this page from the declarations and their comments.`;
 
+/** In the order of the page. */
+const groups = ['Functions', 'Classes', 'Objects that calls return', 'Errors', 'Types'] as const;
+
 /** The content of docs/reference/library.md. */
 export function libraryPage(): string {
-  const listed = new Set<Declaration>();
-  const sections = modules.map(({ name, source, purpose }) => {
-    const exported = exportsOf(parse(join(root, source))).toSorted(byImportance);
-    for (const { declaration } of exported) listed.add(declaration);
-    return { name, purpose, exported, others: otherTypesOf(exported, listed) };
+  const found = modules.map((module) => ({ ...module, exports: exportsOf(parse(join(root, module.source))) }));
+  const exported = new Set(found.flatMap(({ exports }) => exports.map(({ declaration }) => declaration)));
+  const entryOf = (one: Export): Entry => ({ ...one, ...shapeOf(one, exported) });
+  const listed = new Set(exported);
+  const sections = found.map(({ name, exports }) => {
+    const entries = exports.map(entryOf).sort(byName);
+    const lists = groups.map((title) => ({ title, entries: entries.filter((one) => groupOf(one) === title) }));
+    const others = {
+      title: 'Types that these use, and that cannot be imported',
+      entries: otherTypesOf(entries, listed, entryOf),
+    };
+    return { name, lists: [...lists, others].filter((list) => list.entries.length > 0) };
   });
-  const headings = headingsOf(sections.flatMap(({ exported, others }) => [...exported, ...others]));
-  const link = ({ name, declaration }: Export): string => linkTo(headings.get(declaration) ?? '', code(name));
-  const contents = sections.map(({ name, purpose }) => [linkTo(name, code(name)), purpose]);
-  const texts = sections.flatMap(({ name, exported, others }) => [
+  const anchors = anchorsOf(sections.flatMap(({ lists }) => lists.flatMap(({ entries }) => entries)));
+  const link = (to: Declaration): string => linkTo(anchors.get(to) ?? '', code(to.name?.getText() ?? ''));
+  const contents = modules.map(({ name, purpose }) => [linkTo(name, code(name)), purpose]);
+  const texts = sections.flatMap(({ name, lists }) => [
     `## ${code(name)}`,
-    indexLine('Functions and classes', exported.filter(isValue).map(link)),
-    indexLine('Types', exported.filter((one) => !isValue(one)).map(link)),
-    indexLine('Types that these use, and that cannot be imported', others.map(link)),
-    ...[...exported, ...others].map((entry) => entryText(entry, headings)),
+    ...lists.map(({ title, entries }) => `**${title}:** ${entries.map((one) => link(one.declaration)).join(', ')}`),
+    ...lists.flatMap(({ entries }) => entries.map((entry) => entryText(entry, link))),
   ]);
   return `${blocks(introduction, table(['module', 'purpose'], contents), ...texts)}\n`;
 }
 
-function indexLine(title: string, links: readonly string[]): string {
-  return links.length === 0 ? '' : `**${title}:** ${links.join(', ')}`;
+function groupOf({ declaration, isTypeOnly, bases }: Entry): (typeof groups)[number] {
+  if (ts.isInterfaceDeclaration(declaration) || ts.isTypeAliasDeclaration(declaration)) return 'Types';
+  if (!ts.isClassDeclaration(declaration)) return 'Functions';
+  // Errors are the only subclasses.
+  if (bases.length > 0) return 'Errors';
+  return isTypeOnly ? 'Objects that calls return' : 'Classes';
 }
 
-function isValue({ declaration }: Export): boolean {
-  return !ts.isInterfaceDeclaration(declaration) && !ts.isTypeAliasDeclaration(declaration);
+function byName(a: Export, b: Export): number {
+  return a.name.localeCompare(b.name, 'en');
 }
 
-/** Functions, classes that users construct, classes whose objects they are given, errors (the only subclasses), types. */
-function byImportance(a: Export, b: Export): number {
-  const rank = (entry: Export): number => {
-    if (!ts.isClassDeclaration(entry.declaration)) return isValue(entry) ? 0 : 4;
-    if (entry.declaration.heritageClauses?.some(({ token }) => token === ts.SyntaxKind.ExtendsKeyword)) return 3;
-    return entry.isTypeOnly ? 2 : 1;
-  };
-  return rank(a) - rank(b) || a.name.localeCompare(b.name, 'en');
-}
-
-/** Returns the declarations that the exports mention, directly or not, and that are not `listed` yet. Adds them there. */
-function otherTypesOf(exported: readonly Export[], listed: Set<Declaration>): readonly Export[] {
-  const entries = [...exported];
-  for (const entry of entries) {
-    for (const declaration of mentionedBy(entry).filter((one) => !listed.has(one))) {
+/** Returns the declarations that `entries` mention, directly or not, and that are not `listed` yet. Adds them there. */
+function otherTypesOf(
+  entries: readonly Entry[],
+  listed: Set<Declaration>,
+  entryOf: (one: Export) => Entry,
+): readonly Entry[] {
+  const all = [...entries];
+  for (const entry of all) {
+    for (const declaration of mentionedBy(shownOf(entry)).filter((one) => !listed.has(one))) {
       listed.add(declaration);
-      entries.push({ name: declaration.name?.getText() ?? '', declaration, isTypeOnly: true });
+      all.push(entryOf({ name: declaration.name?.getText() ?? '', declaration, isTypeOnly: true }));
     }
   }
-  return entries.slice(exported.length).sort((a, b) => a.name.localeCompare(b.name, 'en'));
+  return all.slice(entries.length).sort(byName);
 }
 
 /** Returns the anchors of the headings. GitHub numbers those that repeat. */
-function headingsOf(entries: readonly Export[]): ReadonlyMap<Declaration, string> {
-  const groups = Map.groupBy(entries, ({ name }) => name.toLowerCase());
+function anchorsOf(entries: readonly Export[]): ReadonlyMap<Declaration, string> {
+  const namesakes = Map.groupBy(entries, ({ name }) => name.toLowerCase());
   return new Map(
-    [...groups].flatMap(([name, group]) =>
+    [...namesakes].flatMap(([name, group]) =>
       group.map(({ declaration }, index) => [declaration, index === 0 ? name : `${name}-${index}`] as const),
     ),
   );
-}
-
-function entryText(entry: Export, headings: ReadonlyMap<Declaration, string>): string {
-  const { name, declaration } = entry;
-  const members = membersOf(entry);
-  const methods = members.filter(isMethod);
-  const properties = members
-    .filter((member) => !isMethod(member))
-    .map((member) => [
-      code(`${member.name?.getText()}${'questionToken' in member && member.questionToken ? '?' : ''}`),
-      code(typeOf(member).replace(/\/\*\*.*?\*\/|\breadonly (?=\w+\??:)/gs, '')),
-      prose(commentOf(member)),
-    ]);
-  const links = mentionedBy(entry).map((one) => linkTo(headings.get(one) ?? '', code(one.name?.getText() ?? '')));
-  return blocks(
-    `### ${code(name)}`,
-    codeBlock('ts', signatureOf(declaration)),
-    prose(commentOf(declaration)),
-    table(['property', 'type', 'description'], properties),
-    links.length === 0 ? '' : `See ${links.join(', ')}.`,
-    ...methods.flatMap((method) => [
-      `#### ${code(method.name === undefined ? `new ${name}` : `${name}.${method.name.getText()}`)}`,
-      codeBlock('ts', signatureOf(method)),
-      prose(commentOf(method)),
-    ]),
-  );
-}
-
-function isMethod<Member extends ts.Node>(member: Member): member is Member & ts.SignatureDeclaration {
-  return ts.isFunctionLike(member) && !ts.isAccessor(member);
 }

@@ -4,8 +4,9 @@ export function code(text: string): string {
   return text.includes('`') ? `\`\` ${text} \`\`` : `\`${text}\``;
 }
 
+/** Returns nothing for empty text. */
 export function codeBlock(language: string, text: string): string {
-  return `\`\`\`${language}\n${text}\n\`\`\``;
+  return text === '' ? '' : `\`\`\`${language}\n${text}\n\`\`\``;
 }
 
 /** Escapes what Markdown would take for emphasis or HTML in plain text, such as `rooms/*` and `<key>`. Leaves code as it is. */
@@ -13,11 +14,13 @@ export function prose(text: string): string {
   return text.replace(/```[\s\S]*?```|`[^`]*`|[*<]/g, (found) => (found.length === 1 ? `\\${found}` : found));
 }
 
-/** Returns nothing for a table without rows. */
+/** Leaves out columns without content, and returns nothing for a table without rows. */
 export function table(columns: readonly string[], rows: readonly (readonly string[])[]): string {
   if (rows.length === 0) return '';
   const cellOf = (text: string): string => text.replaceAll('|', '\\|').replace(/\s*\n\s*/g, ' ');
-  return [columns, columns.map(() => '---'), ...rows].map((cells) => `| ${cells.map(cellOf).join(' | ')} |`).join('\n');
+  const isUsed = (_: string, index: number): boolean => rows.some((row) => row[index] !== '');
+  const lineOf = (cells: readonly string[]): string => `| ${cells.filter(isUsed).map(cellOf).join(' | ')} |`;
+  return [columns, columns.map(() => '---'), ...rows].map(lineOf).join('\n');
 }
 
 /** A link to a heading of the same page. */

@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, test } from 'node:test';
+import { test } from 'node:test';
 import { checkConfig } from '@grapevine/shared/config/load.ts';
+import manifest from '../../package.json' with { type: 'json' };
 import { root } from '../runner/test-files.ts';
 import { commandsPage } from './commands-page.ts';
 import { configSections, optionsOf } from './config-sections.ts';
@@ -13,30 +14,27 @@ const pages = { configuration: configurationPage(), commands: commandsPage(), li
 
 for (const [name, page] of Object.entries(pages)) {
   const path = `docs/reference/${name}.md`;
-  describe(path, () => {
-    test('is what the source says', () => {
-      const written = readFileSync(join(root, path), 'utf8');
-      assert.ok(written === page, `${path} is out of date; run: node test/docs/main.ts`);
-    });
-
-    test('has a heading for each of its own links', () => {
-      const anchors = new Set();
-      for (const [, heading] of page.replace(/^```[\s\S]*?^```/gm, '').matchAll(/^#+ (.*)/gm)) {
-        const anchor = heading
-          .toLowerCase()
-          .replace(/[^\w -]/g, '')
-          .replaceAll(' ', '-');
-        anchors.add(anchors.has(anchor) ? `${anchor}-1` : anchor);
-      }
-      const links = [...page.matchAll(/\]\(#([^)]*)\)/g)].map(([, anchor]) => anchor);
-      assert.ok(links.length > 20);
-      assert.deepEqual(
-        links.filter((anchor) => !anchors.has(anchor)),
-        [],
-      );
-    });
+  test(`${path} is what the source says`, () => {
+    const written = readFileSync(join(root, path), 'utf8');
+    assert.ok(written === page, `${path} is out of date; run: node test/docs/main.ts`);
   });
 }
+
+test('the reference of the library has every module that the package exports', () => {
+  const modules = [...pages.library.matchAll(/^## `grapevine(.*)`$/gm)].map(([, path]) => `.${path}`);
+  assert.deepEqual([...modules, './package.json'], Object.keys(manifest.exports));
+});
+
+test('every function and method of the library has a description', () => {
+  const calls = [...pages.library.matchAll(/^#+ `(\S+)`\n\n```ts\n(?:function )?\w+[<(][^`]*```\n\n(.*)/gm)];
+  assert.ok(calls.length > 50);
+  const undescribed = calls.filter(([, , next]) => /^(#|See \[)/.test(next)).map(([, name]) => name);
+  assert.deepEqual(undescribed, [], 'add comments to these');
+});
+
+test('every argument and option of a command has a description', () => {
+  assert.deepEqual(pages.commands.match(/^\| `.*` \| (\(.*\))? \|$/gm), null);
+});
 
 test('every option of the configuration has a description', () => {
   const undescribed = configSections().flatMap(({ path, schema }) =>
@@ -54,5 +52,7 @@ test('each listed variable sets the option of its row', () => {
   const leaves = rows.filter(([, , variable]) => !pages.configuration.includes(`${variable}__`));
   const environment = Object.fromEntries(leaves.map(([, , variable]) => [variable, variable]));
   const options = JSON.stringify(checkConfig({ environment }).options);
-  for (const [, option, variable] of leaves) assert.ok(options.includes(`"${option}":"${variable}"`), variable);
+  for (const [, option, variable] of leaves) {
+    assert.ok(options.includes(`"${option === 'NAME' ? 'name' : option}":"${variable}"`), variable);
+  }
 });

@@ -19,7 +19,7 @@ export interface TargetOptions extends DataDirOptions {
 }
 
 /** For help texts. */
-export const defaultDataDir = isInstalled ? 'grapevine-data in the current folder' : "data in the project's folder";
+export const defaultDataDir = './grapevine-data; in a checkout, its folder data';
 
 export interface DataDirOptions {
   readonly dataDir?: string;

@@ -12,7 +12,7 @@ export function addCompletion(program: Command, context: Context): void {
   program
     .command('completion')
     .description('Print a script that lets a shell complete commands and options.')
-    .addArgument(new Argument('<shell>').choices(shells))
+    .addArgument(new Argument('<shell>', 'the shell that runs the script').choices(shells))
     .addHelpText(
       'after',
       `

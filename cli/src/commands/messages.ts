@@ -36,7 +36,7 @@ export function addMessages(program: Command, context: Context): void {
   const command = program
     .command('messages')
     .description('Print the messages of a topic, oldest first.')
-    .argument('<topic>')
+    .argument('<topic>', 'the name of the topic')
     .option('--last <count>', 'only the newest ones', wholeNumber(1, limits.pageSize))
     .option('--key <key>', 'only those with this key: its history')
     .option('--newest-per-key', 'only the newest message of each key: the current state of the topic')

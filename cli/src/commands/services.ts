@@ -12,7 +12,11 @@ const services: readonly { readonly name: string; readonly service: ServiceName;
   { name: 'bff-mobile', service: 'bff-mobile', description: 'Run the mobile BFF (REST) in the foreground.' },
   { name: 'bff-service', service: 'bff-service', description: 'Run the BFF for services (gRPC) in the foreground.' },
   { name: 'webhooks', service: 'webhooks', description: 'Send messages to webhook endpoints.' },
-  { name: 'bridge', service: 'bridge', description: 'Copy topics to and from NATS JetStream and Redis Streams.' },
+  {
+    name: 'bridge',
+    service: 'bridge',
+    description: 'Copy messages to and from NATS and Redis, from a PostgreSQL outbox, or between topics.',
+  },
 ];
 
 export function addServices(program: Command, context: Context): void {

@@ -185,6 +185,7 @@ export class Queue {
     await this.#call('DiscardDeadLetter', { id: letterId });
   }
 
+  /** Returns the topics and limits of the group, and how many of its jobs are unsettled, retrying or dead. */
   async inspect({ signal }: Pick<WorkOptions, 'signal'> = {}): Promise<GroupReport> {
     const report = (await this.#call('Inspect', { limit: 1 }, signal)) as GroupFigures;
     const oldestMs = Number(report.oldestMs);

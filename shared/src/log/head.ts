@@ -18,7 +18,7 @@ export interface Head {
 export interface SignedHead extends Head {
   /** Ed25519, 32 bytes. */
   readonly publicKey: Uint8Array;
-  /** Ed25519 over `headBytes`, 64 bytes. */
+  /** Ed25519 over the encoded head, 64 bytes. */
   readonly signature: Uint8Array;
 }
 

@@ -53,7 +53,7 @@ export class SentMessages {
   #leaves: Uint8Array[] = [];
   #number = 0;
 
-  /** Throws `RangeError` for an invalid id, and beyond `maxCheckpointMessages` since the last checkpoint. */
+  /** Throws `RangeError` for an invalid id, and beyond 10,000 messages since the last checkpoint. */
   add({ id, body }: PipelineMessage): void {
     const name = encoder.encode(id);
     if (name.length < 1 || name.length > maxIdBytes) {

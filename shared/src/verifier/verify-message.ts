@@ -25,7 +25,7 @@ export interface ProvenMessage {
 }
 
 /**
- * Verifies the JSON document of `GET /v1/messages/:id/proof`. Never throws. If the proof is invalid, the result names the
+ * Verifies the proof of a message, as `proof(id)` of the client returns it. Never throws. If the proof is invalid, the result names the
  * first step that failed:
  * - `document`: the document does not have the form of a proof.
  * - `id`: the id is not the hash of the entry's bytes.
