@@ -24,6 +24,7 @@ import {
   publishResponseSchema,
 } from '@grapevine/shared/contracts/publish.ts';
 import { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
+import type { Scope } from '@grapevine/shared/identity/scopes.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { z } from 'zod';
 import { readIdentityKey } from '../fixtures/key-files.ts';
@@ -76,8 +77,8 @@ export class NodeApi {
   }
 
   /** Erases the messages on all nodes. */
-  async erase(ids: readonly string[]): Promise<void> {
-    const identity = this.#signer.sign({ subject: 'e2e', scopes: ['messages:erase'] });
+  async erase(ids: readonly string[], scope: Scope = 'messages:erase'): Promise<void> {
+    const identity = this.#signer.sign({ subject: 'e2e', scopes: [scope] });
     const response = await request(`${this.url}/v1/erasures`, {
       json: { ids },
       headers: { [identityHeader]: identity },
