@@ -45,7 +45,7 @@ export const queueMutants: readonly Mutant[] = [
   mutant(
     'releases a slot without saying that a worker of a crashed owner may have one of its keys',
     'queues.ts',
-    'leaseMs > 0 ? { ...release, unknown: { messages, leaseMs } } : release',
+    'unknown === undefined ? release : { ...release, unknown }',
     'release',
     'queues.test.ts',
   ),
@@ -89,9 +89,9 @@ export const queueMutants: readonly Mutant[] = [
   ),
   mutant(
     "ignores what the previous owner's workers may still do",
-    'group-queue.ts',
-    'if (isInherited) this.#schedule.suspend(message, untilMs);',
-    'if (isInherited && untilMs < 0) this.#schedule.suspend(message, untilMs);',
+    'waiting-messages.ts',
+    'if (untilMs !== undefined) schedule.suspend(message, untilMs);',
+    '',
     'lost-jobs.test.ts',
   ),
   mutant(
@@ -138,7 +138,7 @@ export const queueMutants: readonly Mutant[] = [
   ),
   mutant(
     'retries a message before the failure is recorded',
-    'group-queue.ts',
+    'in-flight.ts',
     '    this.#ports.write(records, deadLetters, (confirmation, then) => {\n',
     '    for (const { message, failure } of retried.splice(0)) this.#retry(message, failure, now);\n    this.#ports.write(records, deadLetters, (confirmation, then) => {\n',
   ),
@@ -159,12 +159,12 @@ export const queueMutants: readonly Mutant[] = [
   mutant(
     'confirms a cancellation before a majority has it',
     'job-control.ts',
-    '    queue.withdraw(message, ',
-    '    respond();\n    queue.withdraw(message, ',
+    '    inFlight.withdraw(message, ',
+    '    respond();\n    inFlight.withdraw(message, ',
   ),
   mutant(
     'leaves the lease of a postponed job to the next owner',
-    'group-queue.ts',
+    'in-flight.ts',
     '...decision.records, ...holdEnds]',
     '...decision.records, ...holdEnds.slice(0, 0)]',
     'job-control.test.ts',

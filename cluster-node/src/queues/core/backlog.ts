@@ -1,10 +1,11 @@
 import { covers, type Vector } from '@grapevine/shared/contracts/consistency-token.ts';
+import type { Now } from '../../replication/core/ports.ts';
 import type { GroupState } from './group-state.ts';
 import { KeyOverflow, type KeyProgress } from './key-overflow.ts';
 import { isEarlier, type Lane, type Message, type MessageReader, type Position } from './message.ts';
 import { PlaceMap } from './place-map.ts';
 import type { Place } from './records.ts';
-import type { Schedule } from './schedule.ts';
+import { Schedule } from './schedule.ts';
 
 /**
  * Messages of one lane in memory, besides postponed ones. It is several times the number that can be in flight, because messages also wait for
@@ -35,9 +36,10 @@ interface LaneProgress {
 
 /** The unsettled messages of a group that its owner has in memory. The rest of the backlog stays on disk. */
 export class Backlog {
+  /** The order in which they are delivered. */
+  readonly schedule: Schedule;
   readonly #state: GroupState;
   readonly #reader: MessageReader;
-  readonly #schedule: Pick<Schedule, 'postponed'>;
   readonly #messages = new PlaceMap<Message>();
   readonly #lanes: readonly LaneProgress[];
   readonly #scheduledLane: LaneProgress | undefined;
@@ -50,8 +52,8 @@ export class Backlog {
   /** The earliest time of the scheduled messages that did not fit into memory. */
   #skippedFromMs = Number.POSITIVE_INFINITY;
 
-  constructor(state: GroupState, reader: MessageReader, schedule: Pick<Schedule, 'postponed'>) {
-    this.#schedule = schedule;
+  constructor(state: GroupState, reader: MessageReader) {
+    this.schedule = new Schedule(state.rules.isOrdered);
     this.#state = state;
     this.#reader = reader;
     // The order by key needs all messages in one sequence.
@@ -78,7 +80,7 @@ export class Backlog {
     const position = this.#findOnDisk(damaged.position);
     if (position === undefined) return undefined;
     if (position.isDamaged === true) return damaged;
-    this.remove(damaged);
+    this.#delete(damaged);
     const repaired = messageAt(position, laneOf(position, this.#lanes));
     this.#add(repaired);
     return repaired;
@@ -96,16 +98,22 @@ export class Backlog {
     for (const lane of this.#lanes) this.#restart(lane, after);
   }
 
+  /** Forgets the messages that no worker has, and reads the backlog from its start. */
+  readAgain(now: Now): void {
+    for (const message of [...this.messages()]) if (message.state === 'waiting') this.remove(message, now);
+    this.restart();
+  }
+
   /** Whether `load` should be called again as soon as other events have been processed. */
   hasMore(wallMs: number): boolean {
     return (
-      this.#overflow.next !== undefined || wallMs >= this.skippedFromMs || this.#lanes.some((lane) => this.#isDue(lane))
+      this.#overflow.next !== undefined || wallMs >= this.#skippedDueMs || this.#lanes.some((lane) => this.#isDue(lane))
     );
   }
 
-  /** Wall-clock time at which scheduled messages have to be read again. The current search ends first, or later ones would never be reached. */
-  get skippedFromMs(): number {
-    return this.#scheduledLane?.isAtEnd === true ? this.#skippedFromMs : Number.POSITIVE_INFINITY;
+  /** Monotonic time at which the next message is due, in memory or on disk. */
+  nextDueMs(now: Now): number {
+    return Math.min(now.monotonicMs + this.#skippedDueMs - now.wallMs, this.schedule.wakeAtMs(now));
   }
 
   /** Reads more messages if there is room. Returns the new ones. */
@@ -138,7 +146,17 @@ export class Backlog {
     return [...keys].flatMap((key) => (key === undefined ? [] : [...(this.#repeated.get(key) ?? [])]));
   }
 
-  remove({ position, lane }: Message): void {
+  /** Removes a message from memory and from the schedule. */
+  remove(message: Message, now: Now): void {
+    this.#delete(message);
+    this.schedule.remove(message, now);
+  }
+
+  messages(): Iterable<Message> {
+    return this.#messages.values();
+  }
+
+  #delete({ position, lane }: Message): void {
     const message = this.#messages.get(position);
     if (message === undefined) return;
     this.#messages.delete(position);
@@ -154,8 +172,9 @@ export class Backlog {
     if (progress !== undefined) progress.loaded--;
   }
 
-  messages(): Iterable<Message> {
-    return this.#messages.values();
+  /** Wall-clock time at which scheduled messages have to be read again. The current search ends first, or later ones would never be reached. */
+  get #skippedDueMs(): number {
+    return this.#scheduledLane?.isAtEnd === true ? this.#skippedFromMs : Number.POSITIVE_INFINITY;
   }
 
   /** Reads the next messages for the lanes that have reached this place and have room. Lanes that went ahead join them at the end. */
@@ -225,11 +244,11 @@ export class Backlog {
   }
 
   #returnToSkipped(wallMs: number): void {
-    if (this.#scheduledLane !== undefined && wallMs >= this.skippedFromMs) this.#restart(this.#scheduledLane);
+    if (this.#scheduledLane !== undefined && wallMs >= this.#skippedDueMs) this.#restart(this.#scheduledLane);
   }
 
   get #extraRoom(): number {
-    return Math.min(this.#schedule.postponed, maxPostponed);
+    return Math.min(this.schedule.postponed, maxPostponed);
   }
 
   /** Any number of messages can be scheduled. Only the earliest stay in memory. */
@@ -239,7 +258,7 @@ export class Backlog {
       .sort((a, b) => a.runMs - b.runMs);
     for (const message of waiting.slice(laneSize)) {
       message.state = 'gone';
-      this.remove(message);
+      this.#delete(message);
       this.#skippedFromMs = Math.min(this.#skippedFromMs, message.runMs);
     }
   }
@@ -254,7 +273,7 @@ export class Backlog {
       for (const message of later) {
         if (message.state !== 'waiting') continue;
         message.state = 'gone';
-        this.remove(message);
+        this.#delete(message);
       }
       this.#overflow.add(key, this.#state.floor());
     }

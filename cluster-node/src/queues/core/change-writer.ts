@@ -1,6 +1,7 @@
 import type { Now } from '../../replication/core/ports.ts';
 import type { Confirmation, Confirmed } from './confirmations.ts';
-import type { QueueEffect, Refusal } from './events.ts';
+import type { Effects } from './effects.ts';
+import type { Refusal } from './events.ts';
 import { type Change, type ChangePlan, responseTo } from './group-changes.ts';
 import type { PendingChanges } from './pending-changes.ts';
 import type { ChangeMark, GroupRecord, Token } from './records.ts';
@@ -14,7 +15,7 @@ export interface ChangeWriterPorts {
   readonly write: (group: string, records: readonly GroupRecord[], confirmed: Confirmed) => void;
   /** Brings what the owner has in memory up to date. */
   readonly ended: (group: string, changes: ChangePlan['changes'], confirmation: Confirmation, now: Now) => void;
-  readonly emit: (effect: QueueEffect) => void;
+  readonly effects: Effects;
 }
 
 /** Time after which a restatement is tried again if the disk has refused it, in milliseconds. */
@@ -61,14 +62,10 @@ export class ChangeWriter {
   }
 
   change(change: Change, now: Now): void {
-    const { pending, plan, emit } = this.#ports;
+    const { pending, plan, effects } = this.#ports;
     const { type, ticket, group } = change;
     const respond: Ended = (result) =>
-      emit(
-        result === 'held'
-          ? { type: responseTo[type], ticket }
-          : { type: 'refused', ticket, why: result, owner: undefined },
-      );
+      result === 'held' ? effects.emit({ type: responseTo[type], ticket }) : effects.refuse(ticket, result);
     if (pending.has(group)) {
       if (!pending.defer(change)) respond('too-many');
       return;

@@ -1,10 +1,19 @@
 import type { Now } from '../../replication/core/ports.ts';
 import type { DeadLetter, Outcome } from './events.ts';
-import type { GroupState } from './group-state.ts';
+import type { GroupPorts } from './group-ports.ts';
 import type { Message } from './message.ts';
 import { RangeSet } from './range-set.ts';
 import type { Failure, GroupRecord, LogRanges } from './records.ts';
 import { maxRetryDelayMs } from './retry-delay.ts';
+
+/**
+ * Runs of a repeated message that were missed for longer are skipped, except the first. Long enough for a failed worker and the restart of a
+ * machine; short enough that a job each second has at most 300 runs to make up for.
+ */
+const catchUpMs = 300_000;
+
+/** Messages that workers do not have any more. Those that are `gone` are not even repeated. */
+export type Ended = Readonly<{ gone: readonly Message[]; done: readonly Message[]; failed: readonly FailedMessage[] }>;
 
 /** A message that was not processed. */
 export interface FailedMessage {
@@ -38,22 +47,15 @@ export interface Decision {
   readonly deadLetters: readonly DeadLetter[];
 }
 
-/** `gone`: messages that are not even repeated. `nextRunMs`: the next time at which a message is repeated. */
-export function decide(
-  { group, rules, replay }: GroupState,
-  gone: readonly Message[],
-  done: readonly Message[],
-  failed: readonly FailedMessage[],
-  now: Now,
-  nextRunMs: (message: Message) => number,
-): Decision {
+export function decide(ports: GroupPorts, { gone, done, failed }: Ended, now: Now): Decision {
+  const { group, rules, replay } = ports.state;
   const settled = [...gone];
   const retried: { message: Message; failure: Failure }[] = [];
   const deadLetters: DeadLetter[] = [];
   /** This run has ended. */
   const end = (message: Message): void => {
     const { origin, seq } = message.position;
-    const runMs = nextRunMs(message);
+    const runMs = nextRunMs(ports, message, now);
     const failure = { origin, seq, runMs, attempts: 0, retryAtMs: runMs, reason: '' };
     if (Number.isFinite(runMs)) retried.push({ message, failure });
     else settled.push(message);
@@ -77,6 +79,13 @@ export function decide(
   if (retried.length > 0)
     records.push({ kind: 'retry', group, replay, failures: retried.map(({ failure }) => failure) });
   return { settled, retried, records, deadLetters };
+}
+
+/** Returns the next time at which a message is repeated; infinite if there is none. */
+function nextRunMs({ reader, isGone }: GroupPorts, { position, runMs }: Message, now: Now): number {
+  if (position.repetition === undefined) return Number.POSITIVE_INFINITY;
+  const nextMs = reader.nextRunMs(position.repetition, Math.max(runMs, now.wallMs - catchUpMs));
+  return isGone(position, nextMs) ? Number.POSITIVE_INFINITY : nextMs;
 }
 
 /** Consecutive messages of the group give one range, whatever lies between them in the log. */

@@ -33,6 +33,7 @@ export interface ResultReader {
 export interface ResultPorts {
   readonly state: GroupState;
   readonly results: ResultReader;
+  /** Returns a token that is later than all before. */
   readonly nextToken: () => Token;
 }
 

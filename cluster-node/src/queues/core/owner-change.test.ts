@@ -2,8 +2,10 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { DeliveryRates } from './delivery-rates.ts';
+import { Effects } from './effects.ts';
 import { GroupQueue } from './group-queue.ts';
 import { GroupState } from './group-state.ts';
+import { Inheritance } from './inheritance.ts';
 import { SingleNode } from './queues.fixture.ts';
 import { noReplay } from './records.ts';
 import { slotOf } from './slots.ts';
@@ -93,12 +95,15 @@ it('an owner without its right lets no lease fail, because the next owner may ha
   const written = [];
   const rates = new DeliveryRates([], 0);
   const random = new SeededRandom(1);
-  const ports = { state, reader: disk, results: disk, rates, random, isGone: () => false, epoch: 1, emit: () => {} };
-  const queue = new GroupQueue(
-    { leaseMs: 30_000, retryMs: 1_000 },
-    { ...ports, nextToken: () => ({ epoch: 1, counter: 1 }), write: (records) => written.push(...records) },
-    { startedMs: 0, untilMs: 0, unknown: new Map() },
-  );
+  const ports = { state, reader: disk, results: disk, rates, random, isGone: () => false, epoch: 1 };
+  const queue = new GroupQueue({
+    ...ports,
+    options: { leaseMs: 30_000, retryMs: 1_000 },
+    effects: new Effects(),
+    inherited: new Inheritance(0),
+    nextToken: () => ({ epoch: 1, counter: 1 }),
+    write: (records) => written.push(...records),
+  });
   queue.want({ ticket: 1, count: 1, deadlineMs: 0 });
   queue.advance(now, true);
   const later = { ...now, monotonicMs: now.monotonicMs + 60_000 };

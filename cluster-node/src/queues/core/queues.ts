@@ -5,10 +5,10 @@ import { ChangeMarks } from './change-marks.ts';
 import { ChangeWriter } from './change-writer.ts';
 import { Checkpoints } from './checkpoints.ts';
 import { ClaimBoard } from './claim-board.ts';
-import { clockTolerance } from './clock-tolerance.ts';
 import { type Confirmation, Confirmations, type Confirmed } from './confirmations.ts';
 import { DeliveryRates } from './delivery-rates.ts';
-import type { DeadLetter, QueueEffect, QueueEvent, Refusal } from './events.ts';
+import { Effects } from './effects.ts';
+import type { DeadLetter, QueueEffect, QueueEvent } from './events.ts';
 import {
   type Change,
   type ChangePlan,
@@ -17,10 +17,12 @@ import {
   planChange,
   planRestatement,
 } from './group-changes.ts';
-import { GroupQueue, type Inheritance, type LeaseOptions } from './group-queue.ts';
+import type { LeaseOptions } from './group-ports.ts';
+import { GroupQueue } from './group-queue.ts';
 import type { GroupState } from './group-state.ts';
 import { Groups } from './groups.ts';
-import { cancelJob, type JobControlPorts, leaseJob } from './job-control.ts';
+import { Inheritance } from './inheritance.ts';
+import { cancelJob, leaseJob } from './job-control.ts';
 import type { JobResult, ResultReader } from './job-result.ts';
 import { type JobStatePorts, JobStates } from './job-states.ts';
 import { leaseMsOf } from './leases.ts';
@@ -101,9 +103,8 @@ export class Queues {
   /** When queues without workers were first seen so. */
   readonly #idleSinceMs = new Map<GroupQueue, number>();
   #queueCount = 0;
-  #writeId = 0;
   #deliveries = 0;
-  #effects: QueueEffect[] = [];
+  readonly #effects = new Effects();
 
   constructor(options: QueuesOptions, ports: QueuesPorts) {
     this.#options = options;
@@ -140,9 +141,7 @@ export class Queues {
     if (isNews || this.#ownership.isDue(now.monotonicMs)) this.#updateOwnership(now);
     for (const change of this.#changes.takeDue()) this.#change(change, now);
     this.#advanceQueues(now);
-    const effects = this.#effects;
-    this.#effects = [];
-    return effects;
+    return this.#effects.take();
   }
 
   /** The monotonic time at which the next `wake` event is due. */
@@ -194,7 +193,7 @@ export class Queues {
   /** Returns how many messages of a group workers have. Only the owner knows; others return undefined. */
   inFlight(group: string): number | undefined {
     const tenure = this.#tenures.get(slotOf(group));
-    return tenure && (tenure.queues.get(group)?.inFlight ?? 0);
+    return tenure && (tenure.queues.get(group)?.inFlight.count ?? 0);
   }
 
   /** Reads the first messages of a group, so that `explain` knows them. */
@@ -202,7 +201,7 @@ export class Queues {
     const tenure = this.#tenures.get(slotOf(group));
     if (tenure === undefined || tenure.changes.isBlocked(group)) return;
     const queue = this.#queueIn(tenure, group);
-    queue.load(now);
+    queue.waiting.load(now);
     // So that it is removed if it stays without workers.
     this.#touched.add(queue);
   }
@@ -255,7 +254,7 @@ export class Queues {
         this.#confirmations.held(event.voter, event.size);
         break;
       case 'vote-request':
-        this.#emit({ type: 'respond', to: event.from, response: this.#voter.respond(event.request) });
+        this.#effects.emit({ type: 'respond', to: event.from, response: this.#voter.respond(event.request) });
         break;
       case 'vote-response':
         this.#ownership.respond(event.from, event.response, now.monotonicMs);
@@ -276,17 +275,17 @@ export class Queues {
         this.#withQueue(event, (queue) => queue.abandon(event.ticket, event.calls, now));
         break;
       case 'settle':
-        this.#withReceipts(event, now, (queue) => queue.settle(event.ticket, event.settlements, now));
+        this.#withReceipts(event, now, (queue) => queue.reports.settle(event.ticket, event.settlements, now));
         break;
       case 'extend':
         // The records would name the replay before the pending one, which makes them void.
-        if (event.receipts.length > 0 && this.#isReplaying(event.group)) this.#refuse(event.ticket, 'no-owner');
-        else this.#withReceipts(event, now, (queue) => queue.extend(event.ticket, event.receipts, now));
+        if (event.receipts.length > 0 && this.#isReplaying(event.group)) this.#effects.refuse(event.ticket, 'no-owner');
+        else this.#withReceipts(event, now, (queue) => queue.reports.extend(event.ticket, event.receipts, now));
         break;
       case 'progress':
         this.#withQueue(event, (queue) => {
-          for (const { receipt, progress } of event.reports) queue.progress(receipt, progress, now);
-          this.#emit({ type: 'noted', ticket: event.ticket });
+          for (const { receipt, progress } of event.reports) queue.reports.progress(receipt, progress, now);
+          this.#effects.emit({ type: 'noted', ticket: event.ticket });
         });
         break;
       case 'read-jobs':
@@ -302,7 +301,7 @@ export class Queues {
         this.#change(event, now);
         break;
       case 'expire':
-        this.#withQueue(event, (queue) => queue.expire(event.ticket, event.places, now));
+        this.#withQueue(event, (queue) => queue.waiting.expire(event.ticket, event.places, now));
     }
     return false;
   }
@@ -332,7 +331,7 @@ export class Queues {
     const queue = tenure?.queues.get(record.group);
     if (tenure === undefined || queue === undefined) return;
     this.#touched.add(queue);
-    if (record.kind === 'replay') queue.readAgain(now);
+    if (record.kind === 'replay') queue.backlog.readAgain(now);
     else if (!isSameReading(queue.firstRules, queue.state.rules)) this.#unload(tenure, record.group);
   }
 
@@ -340,7 +339,7 @@ export class Queues {
   #logReplaced({ origin, size }: Extract<QueueEvent, { type: 'log-replaced' }>, now: Now): void {
     this.#applied.set(origin, size);
     for (const queue of this.#loadedQueues()) {
-      queue.readAgain(now);
+      queue.backlog.readAgain(now);
       this.#touched.add(queue);
     }
   }
@@ -350,7 +349,7 @@ export class Queues {
     for (const queue of this.#loadedQueues()) {
       for (const ticket of queue.tickets) {
         queue.cancel(ticket, now);
-        this.#refuse(ticket, 'no-owner');
+        this.#effects.refuse(ticket, 'no-owner');
       }
       this.#touched.add(queue);
     }
@@ -363,7 +362,7 @@ export class Queues {
   #erased(topic: string, place: Place, now: Now): void {
     for (const group of this.needing(topic, place)) {
       if (this.#tenures.get(slotOf(group))?.changes.isBlocked(group) === false)
-        this.#queueOf(group)?.erased(place, now);
+        this.#queueOf(group)?.waiting.erased(place, now);
     }
   }
 
@@ -371,15 +370,15 @@ export class Queues {
   #grew(group: string): void {
     const queue = this.#queueOf(group);
     if (queue === undefined) return;
-    queue.grew();
+    queue.backlog.grew();
     this.#touched.add(queue);
   }
 
   #lease({ ticket, group, count, timeoutMs, call }: Extract<QueueEvent, { type: 'lease' }>, now: Now): void {
     this.#withQueue({ ticket, group }, (queue) => {
       const want = { ticket, count, deadlineMs: now.monotonicMs + timeoutMs, call };
-      if (this.#abandoned.has(call)) this.#refuse(ticket, 'not-confirmed');
-      else if (!queue.want(want)) this.#refuse(ticket, 'too-many');
+      if (this.#abandoned.has(call)) this.#effects.refuse(ticket, 'not-confirmed');
+      else queue.want(want);
     });
   }
 
@@ -393,13 +392,13 @@ export class Queues {
   #readJobs({ ticket, group, jobs }: Extract<QueueEvent, { type: 'read-jobs' }>, now: Now): void {
     // End users can read, and must not take the room that the groups of workers need.
     if (this.#queueCount >= maxQueues / 2 && this.#queueOf(group) === undefined) {
-      this.#refuse(ticket, 'too-many');
+      this.#effects.refuse(ticket, 'too-many');
       return;
     }
     this.#withQueue({ ticket, group }, (queue, tenure) => {
       const { state, exists } = queue;
       // Loading settles the messages for other groups. That record would start this one, and retention would then wait for it.
-      if (exists) queue.load(now);
+      if (exists) queue.waiting.load(now);
       const ports: JobStatePorts = {
         state,
         results: this.#ports.results,
@@ -409,27 +408,20 @@ export class Queues {
         write: (records) => this.#writeGroup(tenure, state, records, [], () => {}),
       };
       tenure.jobs.read(ports, jobs, now, (states) => {
-        if (states === undefined) this.#refuse(ticket, 'not-confirmed');
-        else this.#emit({ type: 'jobs', ticket, states });
+        if (states === undefined) this.#effects.refuse(ticket, 'not-confirmed');
+        else this.#effects.emit({ type: 'jobs', ticket, states });
       });
     });
   }
 
   #controlJob(event: Extract<QueueEvent, { type: 'cancel-job' | 'lease-job' }>, now: Now): void {
     const { ticket, group } = event;
-    this.#withQueue(event, (queue, tenure) => {
-      const ports: JobControlPorts = {
-        queue,
-        state: queue.state,
-        results: this.#ports.results,
-        nextToken: () => this.#nextToken(tenure),
-        emit: (effect) => this.#emit(effect),
-      };
+    this.#withQueue(event, (queue) => {
       // The records would name the replay before the pending one, which makes them void.
-      if (this.#isReplaying(group)) this.#refuse(ticket, 'no-owner');
-      else if (!this.mayDeliver(group, now.monotonicMs)) this.#refuse(ticket, 'no-quorum');
-      else if (event.type === 'cancel-job') cancelJob(ports, event, now);
-      else leaseJob(ports, event, now);
+      if (this.#isReplaying(group)) this.#effects.refuse(ticket, 'no-owner');
+      else if (!this.mayDeliver(group, now.monotonicMs)) this.#effects.refuse(ticket, 'no-quorum');
+      else if (event.type === 'cancel-job') cancelJob(queue, event, now);
+      else leaseJob(queue, event, now);
     });
   }
 
@@ -455,13 +447,13 @@ export class Queues {
         planRestatement: (group) => planRestatement(portsOf(group)),
         nextToken,
         writeMark: (mark, confirmed) => {
-          const writeId = this.#write([mark]);
+          const writeId = this.#effects.write([mark]);
           if (confirmed !== undefined) this.#confirmations.add(writeId, claim.slot, confirmed);
         },
         write: (group, records, confirmed) =>
           this.#writeGroup(tenure(), this.#groups.get(group), records, [], confirmed),
         ended: (...change) => this.#changed(tenure(), ...change),
-        emit: (effect) => this.#emit(effect),
+        effects: this.#effects,
       },
       this.#marks.unfinished().filter((group) => slotOf(group) === claim.slot),
     );
@@ -472,14 +464,14 @@ export class Queues {
     if (changes === 'reading' && confirmation !== 'lost') this.#unload(tenure, group);
     // Workers that wait ask once more, and learn of it.
     if (changes === 'existence' && confirmation === 'held') this.#unload(tenure, group);
-    if (changes === 'progress' && confirmation === 'held') tenure.queues.get(group)?.readAgain(now);
+    if (changes === 'progress' && confirmation === 'held') tenure.queues.get(group)?.backlog.readAgain(now);
     this.#grew(group);
   }
 
   #unload(tenure: Tenure, group: string): void {
     const queue = tenure.queues.get(group);
     if (queue === undefined) return;
-    for (const ticket of queue.tickets) this.#refuse(ticket, 'no-owner');
+    for (const ticket of queue.tickets) this.#effects.refuse(ticket, 'no-owner');
     tenure.queues.delete(group);
     this.#forget(queue);
     this.#awaitCheckpoint(tenure, queue.state);
@@ -516,10 +508,10 @@ export class Queues {
     use: (queue: GroupQueue, tenure: Tenure) => void,
   ): void {
     this.#useQueue(request, (queue, tenure) => {
-      if (tenure.changes.isBlocked(request.group)) this.#refuse(request.ticket, 'no-owner');
+      if (tenure.changes.isBlocked(request.group)) this.#effects.refuse(request.ticket, 'no-owner');
       else if (!queue.state.isRemoved) use(queue, tenure);
       // `no-group` ends workers, and the next owner may not know a removal that is not confirmed.
-      else this.#refuse(request.ticket, this.#changes.has(request.group) ? 'no-owner' : 'no-group');
+      else this.#effects.refuse(request.ticket, this.#changes.has(request.group) ? 'no-owner' : 'no-group');
     });
   }
 
@@ -534,7 +526,7 @@ export class Queues {
       return;
     }
     if (this.#queueCount >= maxQueues && !tenure.queues.has(group)) {
-      this.#refuse(ticket, 'too-many');
+      this.#effects.refuse(ticket, 'too-many');
       return;
     }
     const queue = this.#queueIn(tenure, group);
@@ -545,18 +537,14 @@ export class Queues {
   #refuseElsewhere(ticket: number, slot: number): void {
     const owner = this.#board.highest(slot)?.origin;
     this.#ownership.request(slot);
-    if (owner === undefined || owner === this.#options.origin) this.#refuse(ticket, 'no-owner');
-    else this.#refuse(ticket, 'not-owner', owner);
-  }
-
-  #refuse(ticket: number, why: Refusal, owner?: string): void {
-    this.#emit({ type: 'refused', ticket, why, owner });
+    if (owner === undefined || owner === this.#options.origin) this.#effects.refuse(ticket, 'no-owner');
+    else this.#effects.refuse(ticket, 'not-owner', owner);
   }
 
   #updateOwnership(now: Now): void {
     for (const effect of this.#ownership.advance(now.monotonicMs)) {
-      if (effect.type === 'claim') this.#write(effect.claims.flatMap(claimRecords));
-      else if (effect.type === 'ask') this.#emit(effect);
+      if (effect.type === 'claim') this.#effects.write(effect.claims.flatMap(claimRecords));
+      else if (effect.type === 'ask') this.#effects.emit(effect);
       else if (effect.type === 'start') this.#start(effect.claim, now);
       else this.#stop(effect.slot, effect.releaseTo, now);
     }
@@ -566,19 +554,19 @@ export class Queues {
       if (now.monotonicMs < tenure.accountAtMs) continue;
       tenure.accountAtMs = now.monotonicMs + this.#options.leaseMs;
       const claims = this.#unaccounted.before(tenure.claim);
-      if (claims.length > 0) this.#write(claims.map((claim) => ({ kind: 'accounted', claim })));
+      if (claims.length > 0) this.#effects.write(claims.map((claim) => ({ kind: 'accounted', claim })));
     }
   }
 
   #start(claim: Claim, { monotonicMs }: Now): void {
-    const { messages = new Map(), leaseMs = 0 } = this.#unknownLeases(claim) ?? {};
+    const inherited = new Inheritance(monotonicMs, this.#unknownLeases(claim));
     const tenure: Tenure = {
       claim,
-      inherited: { startedMs: monotonicMs, untilMs: monotonicMs + leaseMs * clockTolerance, unknown: messages },
+      inherited,
       checkpoints: new Checkpoints(this.#options.checkpointEvery, this.#applied),
       changes: this.#changeWriter(claim, () => tenure),
       jobs: new JobStates(),
-      accountAtMs: monotonicMs + this.#options.leaseMs * clockTolerance,
+      accountAtMs: inherited.endOf(this.#options.leaseMs),
       damageFoundMs: new PlaceMap(),
       rates: new DeliveryRates(this.#groups.all(), monotonicMs),
       queues: new Map(),
@@ -609,10 +597,9 @@ export class Queues {
     this.#tenures.delete(slot);
     if (releaseTo === undefined) return;
     const release = { kind: 'release', to: releaseTo } as const;
-    const { unknown: messages, untilMs } = tenure.inherited;
-    const leaseMs = untilMs - now.monotonicMs;
+    const unknown = tenure.inherited.remaining(now.monotonicMs);
     // The leases come first: a node that knows of the release also knows them.
-    this.#write([...records, leaseMs > 0 ? { ...release, unknown: { messages, leaseMs } } : release]);
+    this.#effects.write([...records, unknown === undefined ? release : { ...release, unknown }]);
   }
 
   #forget(queue: GroupQueue): void {
@@ -633,25 +620,24 @@ export class Queues {
     const known = tenure.queues.get(group);
     if (known !== undefined) return known;
     const state = this.#groups.get(group);
-    const queue = new GroupQueue(
-      { ...this.#options, leaseMs: leaseMsOf(group, this.#options.leaseMs) },
-      {
-        ...this.#ports,
-        state,
-        isGone: (place, runMs) => this.#ports.isGone(group, place, runMs),
-        damageFoundMs: tenure.damageFoundMs,
-        rates: tenure.rates,
-        epoch: tenure.claim.epoch,
-        nextToken: () => this.#nextToken(tenure),
-        emit: (effect) => this.#emit(effect),
-        write: (records, deadLetters, confirmed) =>
-          this.#writeGroup(tenure, state, records, deadLetters, (confirmation, now) => {
-            confirmed(confirmation, now);
-            if (tenure.queues.get(group) === queue) this.#touched.add(queue);
-          }),
-      },
-      tenure.inherited,
-    );
+    const queue = new GroupQueue({
+      ...this.#ports,
+      options: { ...this.#options, leaseMs: leaseMsOf(group, this.#options.leaseMs) },
+      state,
+      isGone: (place, runMs) => this.#ports.isGone(group, place, runMs),
+      isReplaying: () => this.#isReplaying(group),
+      inherited: tenure.inherited,
+      damageFoundMs: tenure.damageFoundMs,
+      rates: tenure.rates,
+      epoch: tenure.claim.epoch,
+      nextToken: () => this.#nextToken(tenure),
+      effects: this.#effects,
+      write: (records, deadLetters, confirmed) =>
+        this.#writeGroup(tenure, state, records, deadLetters, (confirmation, now) => {
+          confirmed(confirmation, now);
+          if (tenure.queues.get(group) === queue) this.#touched.add(queue);
+        }),
+    });
     tenure.queues.set(group, queue);
     this.#queueCount++;
     return queue;
@@ -665,14 +651,11 @@ export class Queues {
     for (const queue of this.#timers.take(now.monotonicMs)) this.#touched.add(queue);
     if (this.#touched.size === 0) return;
     for (const queue of this.#touched) {
-      const mayDeliver = this.mayDeliver(queue.group, now.monotonicMs);
-      queue.advance(now, mayDeliver, this.#isReplaying(queue.group));
+      const mayDeliver = this.mayDeliver(queue.state.group, now.monotonicMs);
+      queue.advance(now, mayDeliver);
       if (mayDeliver) this.#stalled.delete(queue);
       else this.#stalled.add(queue);
-      this.#timers.set(
-        queue,
-        queue.isIdle ? this.#idleUntilMs(queue, now) : queue.wakeAtMs(now, mayDeliver, this.#isReplaying(queue.group)),
-      );
+      this.#timers.set(queue, queue.isIdle ? this.#idleUntilMs(queue, now) : queue.wakeAtMs(now, mayDeliver));
       if (!queue.isIdle) this.#idleSinceMs.delete(queue);
     }
     this.#touched.clear();
@@ -683,9 +666,9 @@ export class Queues {
     const sinceMs = this.#idleSinceMs.get(queue) ?? monotonicMs;
     this.#idleSinceMs.set(queue, sinceMs);
     if (monotonicMs < sinceMs + idleMs) return sinceMs + idleMs;
-    const tenure = this.#tenures.get(slotOf(queue.group));
+    const tenure = this.#tenures.get(slotOf(queue.state.group));
     if (tenure !== undefined) this.#writeGroup(tenure, queue.state, [], [], () => {});
-    tenure?.queues.delete(queue.group);
+    tenure?.queues.delete(queue.state.group);
     this.#forget(queue);
     return Number.POSITIVE_INFINITY;
   }
@@ -701,24 +684,14 @@ export class Queues {
     const checkpoint = checkpoints.next(state, records.length === 0);
     if (records.length === 0 && checkpoint === undefined) return;
     const confirmed = jobs.writing(records, onConfirmed);
-    const writeId = this.#write([...records, ...(checkpoint?.summary ?? [])], deadLetters);
+    const writeId = this.#effects.write([...records, ...(checkpoint?.summary ?? [])], deadLetters);
     this.#confirmations.add(writeId, slot, (confirmation, now) => {
       if (confirmation === 'held' && checkpoint !== undefined) {
-        this.#write([checkpoint.end]);
+        this.#effects.write([checkpoint.end]);
         checkpoints.ended(state);
       }
       confirmed(confirmation, now);
     });
-  }
-
-  #write(records: readonly (QueueRecord | JobResult)[], deadLetters: readonly DeadLetter[] = []): number {
-    const writeId = ++this.#writeId;
-    this.#emit({ type: 'write', writeId, records, deadLetters });
-    return writeId;
-  }
-
-  #emit(effect: QueueEffect): void {
-    this.#effects.push(effect);
   }
 }
 

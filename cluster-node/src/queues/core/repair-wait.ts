@@ -1,6 +1,8 @@
 import type { Position } from './message.ts';
 import type { PlaceMap } from './place-map.ts';
 
+/** Time after which a message that could not be read is tried again, in milliseconds. Repairs take less. */
+export const rereadMs = 5_000;
 /**
  * Longest wait for the repair of one message, in milliseconds. A repair takes seconds, and is tried again every minute if no peer has a copy.
  * Without any copy, the group must not stop for good.

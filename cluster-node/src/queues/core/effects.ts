@@ -1,0 +1,30 @@
+import type { DeadLetter, QueueEffect, Refusal } from './events.ts';
+import type { JobResult } from './job-result.ts';
+import type { QueueRecord } from './records.ts';
+
+/** Collects the effects of one step of the queues, in order. */
+export class Effects {
+  #effects: QueueEffect[] = [];
+  #writeId = 0;
+
+  emit(effect: QueueEffect): void {
+    this.#effects.push(effect);
+  }
+
+  refuse(ticket: number, why: Refusal, owner?: string): void {
+    this.emit({ type: 'refused', ticket, why, owner });
+  }
+
+  /** Returns the id by which later events refer to the write. */
+  write(records: readonly (QueueRecord | JobResult)[], deadLetters: readonly DeadLetter[] = []): number {
+    const writeId = ++this.#writeId;
+    this.emit({ type: 'write', writeId, records, deadLetters });
+    return writeId;
+  }
+
+  take(): QueueEffect[] {
+    const effects = this.#effects;
+    this.#effects = [];
+    return effects;
+  }
+}

@@ -1,0 +1,42 @@
+import type { Random } from '@grapevine/shared/ports/random.ts';
+import type { Confirmed } from './confirmations.ts';
+import type { DeliveryRates } from './delivery-rates.ts';
+import type { Effects } from './effects.ts';
+import type { DeadLetter } from './events.ts';
+import type { Inheritance } from './inheritance.ts';
+import type { JobResult, ResultPorts } from './job-result.ts';
+import type { MessageReader } from './message.ts';
+import type { PlaceMap } from './place-map.ts';
+import type { GroupRecord, Place } from './records.ts';
+
+export interface LeaseOptions {
+  /** How long a worker has a message without an extension, in milliseconds. */
+  readonly leaseMs: number;
+  /** The longest time for which a worker can have a message with extensions. */
+  readonly maxLeaseMs: number;
+  /** The delay after the first failed attempt. Each further one doubles it. */
+  readonly retryMs: number;
+}
+
+/** What the queue of a group gets from the owner of its slot. */
+export interface GroupPorts extends ResultPorts {
+  readonly options: LeaseOptions;
+  readonly reader: MessageReader;
+  readonly random: Random;
+  readonly effects: Effects;
+  /** The epoch of this owner's claim. */
+  readonly epoch: number;
+  readonly inherited: Inheritance;
+  /** Monotonic time at which this owner first read each damaged message. */
+  readonly damageFoundMs: PlaceMap<number>;
+  readonly rates: DeliveryRates;
+  /** Whether a message was erased, or is repeated but has no runs from `runMs` on. Reads from the disk. */
+  readonly isGone: (place: Place, runMs: number) => boolean;
+  /** Whether a replay of the group is being written. */
+  readonly isReplaying: () => boolean;
+  readonly write: (
+    records: readonly (GroupRecord | JobResult)[],
+    deadLetters: readonly DeadLetter[],
+    confirmed: Confirmed,
+  ) => void;
+}
