@@ -75,7 +75,7 @@ function startQueues(
   if (queues === undefined) return undefined;
   const { driver } = queues;
   const depthLimits = new DepthLimits({
-    reading: (topic) => (driver.hasStarted ? driver.queues.reading(topic) : []),
+    reading: (topic) => (driver.hasStarted ? driver.queues.known.groups.reading(topic) : []),
     store: store.log.flushed,
     clock: systemClock,
     onError: (error) => logger.warn({ err: error }, 'the unsettled messages of a group were not counted'),

@@ -44,7 +44,7 @@ export const queueMutants: readonly Mutant[] = [
   ),
   mutant(
     'releases a slot without saying that a worker of a crashed owner may have one of its keys',
-    'queues.ts',
+    'owned-slot.ts',
     'unknown === undefined ? release : { ...release, unknown }',
     'release',
     'queues.test.ts',
@@ -82,7 +82,7 @@ export const queueMutants: readonly Mutant[] = [
   ),
   mutant(
     'erases records although their checkpoint can be lost',
-    'queues.ts',
+    'owned-slot.ts',
     "if (confirmation === 'held' && checkpoint !== undefined) {",
     'if (checkpoint !== undefined) {',
     'queues.test.ts',

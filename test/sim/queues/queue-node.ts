@@ -137,7 +137,7 @@ export class QueueNode {
     this.#grew([]);
     this.#repeat(life, gossipMs, () => this.#gossip());
     this.#repeat(life, eraseMs, () => {
-      this.erased += this.disk.erase((record) => this.queues?.isObsolete(record) === true);
+      this.erased += this.disk.erase((record) => this.queues?.known.isObsolete(record) === true);
     });
   }
 

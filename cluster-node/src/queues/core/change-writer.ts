@@ -11,7 +11,7 @@ export interface ChangeWriterPorts {
   readonly plan: (change: Change, now: Now) => ChangePlan | Refusal;
   readonly planRestatement: (group: string) => ChangePlan;
   readonly nextToken: () => Token;
-  readonly writeMark: (mark: ChangeMark, confirmed?: Confirmed) => void;
+  readonly writeMark: (mark: ChangeMark, confirmed: Confirmed) => void;
   readonly write: (group: string, records: readonly GroupRecord[], confirmed: Confirmed) => void;
   /** Brings what the owner has in memory up to date. */
   readonly ended: (group: string, changes: ChangePlan['changes'], confirmation: Confirmation, now: Now) => void;
@@ -79,7 +79,7 @@ export class ChangeWriter {
 
   /** A mark of an earlier owner has arrived after this one started. No majority had it in time, so no records follow it. */
   arrivedLate(mark: ChangeMark): void {
-    if (!mark.hasEnded && !this.#inDoubt.has(mark.group)) this.#ports.writeMark({ ...mark, hasEnded: true });
+    if (!mark.hasEnded && !this.#inDoubt.has(mark.group)) this.#ports.effects.write([{ ...mark, hasEnded: true }]);
   }
 
   /** The records are planned after the announcement, because workers can settle messages meanwhile. */
@@ -89,13 +89,13 @@ export class ChangeWriter {
     plan: (now: Now) => ChangePlan | Refusal,
     ended: Ended,
   ): void {
-    const { pending, nextToken, writeMark } = this.#ports;
+    const { pending, nextToken, writeMark, effects } = this.#ports;
     const mark = { kind: 'change', group, token: nextToken(), hasEnded: false } as const;
     const end: Ended = (result) => {
       pending.end(group);
       ended(result);
       const isCertain = result !== 'no-owner' && !this.#inDoubt.has(group);
-      if (isCertain) writeMark({ ...mark, hasEnded: true });
+      if (isCertain) effects.write([{ ...mark, hasEnded: true }]);
     };
     pending.begin(group, changes);
     writeMark(mark, (confirmation, now) => {

@@ -45,7 +45,7 @@ describe('the records of a group become obsolete, although its workers never ret
       }
       end(node);
       node.wait(61_000);
-      const needed = node.disk.records(new Map()).filter((placed) => !node.queues.isObsolete(placed));
+      const needed = node.disk.records(new Map()).filter((placed) => !node.queues.known.isObsolete(placed));
       assert.equal(needed.filter(({ record }) => record.kind === 'settle').length, 1);
     });
   }

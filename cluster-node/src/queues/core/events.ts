@@ -140,6 +140,9 @@ export type QueueEvent =
   /** Retention is about to erase these messages, although the group has not settled them. */
   | { readonly type: 'expire'; readonly ticket: number; readonly group: string; readonly places: readonly Place[] };
 
+/** An event that the owner of its group responds to. */
+export type GroupRequest = Exclude<Extract<QueueEvent, { ticket: number }>, { type: 'cancel' }>;
+
 /**
  * Why a request is refused.
  * - `not-owner`: the owner of the group is the node with the origin `owner`.

@@ -25,7 +25,7 @@ describe('a group with a filter', () => {
       const jobs = node.leaseAll('jobs');
       assert.deepEqual(idsOf(node, jobs), [1, 3]);
       for (const job of jobs) node.settle(job);
-      assert.ok(node.disk.messages().every(({ place }) => !node.queues.isNeeded('jobs', place)));
+      assert.ok(node.disk.messages().every(({ place }) => !node.queues.known.groups.isNeeded('jobs', place)));
     }
   });
 
@@ -56,7 +56,7 @@ describe('a group with a filter', () => {
     const places = node.disk.messages().map(({ place }) => place);
     node.request({ type: 'expire', ticket: node.nextTicket(), group: 'jobs', places });
     assert.deepEqual(idsOf(node, node.deadLetters), [1]);
-    assert.ok(places.every((place) => !node.queues.isNeeded('jobs', place)));
+    assert.ok(places.every((place) => !node.queues.known.groups.isNeeded('jobs', place)));
   });
 
   it('keeps it while other settings change, and loses it with new topics', () => {

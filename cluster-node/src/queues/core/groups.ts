@@ -57,7 +57,7 @@ export class Groups {
     return this.#byTopic.get(topic) ?? [];
   }
 
-  /** Whether some group still has to process a message. */
+  /** Whether some group still has to process a message. Retention must not erase it, but can send `expire` to the owner. */
   isNeeded(topic: string, place: Place): boolean {
     // Retention asks this for every message that it erases, and most topics have no groups.
     return this.#byTopic.has(topic) && this.needing(topic, place).length > 0;

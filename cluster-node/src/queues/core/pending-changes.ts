@@ -21,6 +21,10 @@ export class PendingChanges {
     return this.#pending.get(group)?.changes;
   }
 
+  isReplaying(group: string): boolean {
+    return this.changes(group) === 'progress';
+  }
+
   begin(group: string, changes: ChangePlan['changes']): void {
     this.#pending.set(group, { changes, waiting: this.#pending.get(group)?.waiting ?? [] });
   }

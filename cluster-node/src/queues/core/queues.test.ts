@@ -166,7 +166,7 @@ describe('a work queue', () => {
     assert.ok(rejected !== undefined);
     assert.equal(node.settle(rejected, { kind: 'reject', reason: 'no such customer' }), 'settled');
     const [leased] = node.lease();
-    assert.ok(leased !== undefined && node.queues.isNeeded('jobs', leased));
+    assert.ok(leased !== undefined && node.queues.known.groups.isNeeded('jobs', leased));
     const places = [first, first + 1, first + 2].map((seq) => ({ origin: 'a', seq }));
     const expire = () => node.request({ type: 'expire', ticket: node.nextTicket(), group: 'jobs', places });
     node.refusals = 1;
@@ -180,7 +180,7 @@ describe('a work queue', () => {
       ],
     );
     assert.equal(node.settle(leased), 'settled', 'a worker that has the message can finish');
-    assert.ok(!node.queues.isNeeded('jobs', leased));
+    assert.ok(!node.queues.known.groups.isNeeded('jobs', leased));
   });
 
   it('ends a repeated message when it expires, with one dead letter', () => {
@@ -346,7 +346,7 @@ describe('a work queue', () => {
     assert.equal(remove()?.type, 'removed', 'a repeated request has the same result');
     assert.deepEqual(node.queues.groups(), ['jobs']);
     assert.ok(node.response(waiting) !== undefined, 'workers do not wait any longer');
-    assert.equal(node.queues.isNeeded('jobs', place), false, 'retention can erase its messages');
+    assert.equal(node.queues.known.groups.isNeeded('jobs', place), false, 'retention can erase its messages');
     assert.equal(
       refusal(node.request({ type: 'lease', ticket: node.nextTicket(), group: 'jobs', count: 1, timeoutMs: 0 })),
       'no-group',
@@ -355,7 +355,7 @@ describe('a work queue', () => {
 
     assert.equal(node.define({}), 'defined');
     assert.equal(node.queues.state('jobs')?.rules.maxAttempts, 5);
-    assert.ok(node.queues.isNeeded('jobs', place));
+    assert.ok(node.queues.known.groups.isNeeded('jobs', place));
     assert.deepEqual(seqs(node.lease(10)), [first, first + 1, first + 2]);
 
     remove();
@@ -385,7 +385,7 @@ describe('a work queue', () => {
   it('summarizes its records, and then allows the earlier ones to be erased', () => {
     const node = new SingleNode(4);
     const ofGroup = () => node.disk.records(new Map()).filter(({ record }) => 'group' in record);
-    const left = () => ofGroup().filter((record) => !node.queues.isObsolete(record)).length;
+    const left = () => ofGroup().filter((record) => !node.queues.known.isObsolete(record)).length;
     node.publish(...Array.from({ length: 40 }, () => ({})));
     const deliveries = node.lease(40);
     for (const [i, delivery] of deliveries.entries()) {
@@ -395,7 +395,7 @@ describe('a work queue', () => {
       if (i === 4) assert.ok(left() >= 4, 'the records before it are still needed');
       assert.ok(left() < 10, `${left()} records are left after ${i + 1} settlements`);
     }
-    node.disk.erase((record) => node.queues.isObsolete(record));
+    node.disk.erase((record) => node.queues.known.isObsolete(record));
     const state = new GroupState('jobs');
     for (const { record } of node.disk.records(new Map())) if ('group' in record) state.apply(record);
     const settled = deliveries.filter((delivery) => state.isSettled(delivery));

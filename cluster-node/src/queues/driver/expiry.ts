@@ -20,14 +20,16 @@ export class Expiry implements UnfinishedWork {
   }
 
   isNeeded(topic: string, message: Pick<UnfinishedMessage, 'origin' | 'seq'>): boolean {
-    return !this.isKnown || this.#driver.queues.isNeeded(topic, message);
+    return !this.isKnown || this.#driver.queues.known.groups.isNeeded(topic, message);
   }
 
   async expire(messages: readonly UnfinishedMessage[]): Promise<boolean> {
     if (!this.isKnown) return false;
     const { queues } = this.#driver;
     const byGroup = Map.groupBy(
-      messages.flatMap(({ topic, ...place }) => queues.needing(topic, place).map((group) => ({ group, place }))),
+      messages.flatMap(({ topic, ...place }) =>
+        queues.known.groups.needing(topic, place).map((group) => ({ group, place })),
+      ),
       ({ group }) => group,
     );
     const counts = Array.from(byGroup, async ([group, needed]) => {

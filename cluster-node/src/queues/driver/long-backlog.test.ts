@@ -27,7 +27,7 @@ async function longBacklog() {
     return log.views.readable(...at)?.entry;
   };
   const state = new GroupState('jobs');
-  const backlog = new Backlog(state, new MessagePositions(log.flushed, readEntry, recent), { postponed: 0 });
+  const backlog = new Backlog(state, new MessagePositions(log.flushed, readEntry, recent));
   const load = () => {
     reads = 0;
     return { loaded: backlog.load(0), reads };

@@ -92,7 +92,7 @@ export function openQueues({ settings, node, store, ...parts }: OpenQueuesParts)
   const eraser = new RecordEraser({
     store: store.log,
     hash: nodeTreeHash,
-    records: replacedRecords((record) => driver.hasStarted && driver.queues.isObsolete(record)),
+    records: replacedRecords((record) => driver.hasStarted && driver.queues.known.isObsolete(record)),
     clock: suspensionClock,
     logger: parts.logger,
     onDamage: (damage) => node.suspect(damage),

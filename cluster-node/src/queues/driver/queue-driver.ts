@@ -15,7 +15,7 @@ import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import type { CheckedSegment } from '../../storage/store/log-store.ts';
 import { erasedBy } from '../../storage/views/requested-erasures.ts';
 import type { Views } from '../../storage/views/views.ts';
-import type { QueueEffect, QueueEvent } from '../core/events.ts';
+import type { GroupRequest, QueueEffect, QueueEvent } from '../core/events.ts';
 import type { MessageReader } from '../core/message.ts';
 import { Queues } from '../core/queues.ts';
 import { decodeRecord, encodeRecord } from '../core/record-bytes.ts';
@@ -96,10 +96,9 @@ const handOverCheckMs = 20;
 /** The longest time that a timer can wait. */
 const maxTimerMs = 2 ** 31 - 1;
 
-type Ticketed = Exclude<Extract<QueueEvent, { readonly ticket: number }>, { readonly type: 'cancel' }>;
-type WithoutTicket<Event> = Event extends Ticketed ? Omit<Event, 'ticket'> : never;
+type WithoutTicket<Event> = Event extends GroupRequest ? Omit<Event, 'ticket'> : never;
 /** What a worker wants. */
-export type QueueRequest = WithoutTicket<Ticketed>;
+export type QueueRequest = WithoutTicket<GroupRequest>;
 export type QueueResponse = Extract<QueueEffect, { readonly ticket: number }>;
 
 /** Connects the core of the work queues to the node: its log, its peers and its clock. */
@@ -243,7 +242,7 @@ export class QueueDriver implements Stoppable {
       }
     }
     if (this.#loading !== undefined) {
-      this.#loading.load(records);
+      this.#loading.known.apply(records);
       return;
     }
     this.#parts.recent.add(segments);
@@ -318,7 +317,7 @@ export class QueueDriver implements Stoppable {
     const queues = this.#newQueues();
     this.#loading = queues;
     try {
-      for await (const records of readQueueRecords(store, this.#stop.signal)) queues.load(records);
+      for await (const records of readQueueRecords(store, this.#stop.signal)) queues.known.apply(records);
     } catch (error) {
       if (!(error instanceof DataDamage)) throw error;
       node.suspect(error);

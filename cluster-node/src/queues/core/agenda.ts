@@ -1,0 +1,91 @@
+import type { Now } from '../../replication/core/ports.ts';
+import type { GroupQueue } from './group-queue.ts';
+import { Timers } from './timers.ts';
+
+export interface AgendaPorts {
+  readonly mayDeliver: (group: string, nowMs: number) => boolean;
+  /** Removes a queue from memory that has been idle for long. */
+  readonly retire: (queue: GroupQueue) => void;
+}
+
+/**
+ * Groups in memory at the same time. Clients choose their names, so there has to be a limit. An idle group takes a few
+ * kilobytes.
+ */
+const maxQueues = 20_000;
+/** Time after which a group without workers is removed from memory. Workers that poll need it again sooner. */
+const idleMs = 60_000;
+
+/** Decides when each queue in the memory of this node advances, and how long it stays. */
+export class Agenda {
+  readonly #ports: AgendaPorts;
+  /** Queues in which something may have changed. */
+  readonly #touched = new Set<GroupQueue>();
+  /** Queues that wait for this node's right to deliver. */
+  readonly #stalled = new Set<GroupQueue>();
+  readonly #timers = new Timers<GroupQueue>();
+  /** When queues without workers were first seen so. */
+  readonly #idleSinceMs = new Map<GroupQueue, number>();
+  #size = 0;
+
+  constructor(ports: AgendaPorts) {
+    this.#ports = ports;
+  }
+
+  get isFull(): boolean {
+    return this.#size >= maxQueues;
+  }
+
+  /** Whether the remaining room is kept for groups with workers. */
+  get isHalfFull(): boolean {
+    return this.#size >= maxQueues / 2;
+  }
+
+  get wakeAtMs(): number {
+    return this.#timers.earliestMs;
+  }
+
+  /** One more queue is in memory. */
+  added(): void {
+    this.#size++;
+  }
+
+  removed(queue: GroupQueue): void {
+    this.#size--;
+    this.#touched.delete(queue);
+    this.#stalled.delete(queue);
+    this.#timers.delete(queue);
+    this.#idleSinceMs.delete(queue);
+  }
+
+  /** The queue advances at the end of the step. */
+  touch(queue: GroupQueue): void {
+    this.#touched.add(queue);
+  }
+
+  /** This node may have got its right to deliver. */
+  touchStalled(): void {
+    for (const queue of this.#stalled) this.#touched.add(queue);
+  }
+
+  /** Advances the queues that were touched or whose time has come. */
+  advance(now: Now): void {
+    for (const queue of this.#timers.take(now.monotonicMs)) this.#touched.add(queue);
+    if (this.#touched.size === 0) return;
+    for (const queue of this.#touched) {
+      const mayDeliver = this.#ports.mayDeliver(queue.state.group, now.monotonicMs);
+      queue.advance(now, mayDeliver);
+      if (mayDeliver) this.#stalled.delete(queue);
+      else this.#stalled.add(queue);
+      if (queue.isIdle) {
+        const untilMs = this.#idleSinceMs.getOrInsert(queue, now.monotonicMs) + idleMs;
+        if (now.monotonicMs < untilMs) this.#timers.set(queue, untilMs);
+        else this.#ports.retire(queue);
+      } else {
+        this.#idleSinceMs.delete(queue);
+        this.#timers.set(queue, queue.wakeAtMs(now, mayDeliver));
+      }
+    }
+    this.#touched.clear();
+  }
+}

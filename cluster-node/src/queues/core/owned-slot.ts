@@ -1,0 +1,313 @@
+import type { Now } from '../../replication/core/ports.ts';
+import type { AbandonedCalls } from './abandoned-calls.ts';
+import type { Agenda } from './agenda.ts';
+import { ChangeWriter } from './change-writer.ts';
+import { Checkpoints } from './checkpoints.ts';
+import type { Confirmation, Confirmations, Confirmed } from './confirmations.ts';
+import { DeliveryRates } from './delivery-rates.ts';
+import type { DeadLetter, GroupRequest } from './events.ts';
+import {
+  type Change,
+  type ChangePlan,
+  type ChangePorts,
+  isSameReading,
+  planChange,
+  planRestatement,
+} from './group-changes.ts';
+import type { GroupPorts } from './group-ports.ts';
+import { GroupQueue } from './group-queue.ts';
+import type { GroupState } from './group-state.ts';
+import { Inheritance } from './inheritance.ts';
+import { cancelJob, leaseJob } from './job-control.ts';
+import type { JobResult } from './job-result.ts';
+import { type JobQuery, type JobStatePorts, JobStates } from './job-states.ts';
+import type { KnownRecords } from './known-records.ts';
+import { leaseMsOf } from './leases.ts';
+import type { PendingChanges } from './pending-changes.ts';
+import { PlaceMap } from './place-map.ts';
+import type { Claim, GroupRecord, Place, QueueRecord, Token } from './records.ts';
+import { slotOf } from './slots.ts';
+
+/** What the slots of a node share. */
+export interface SlotPorts extends Pick<GroupPorts, 'options' | 'reader' | 'results' | 'random' | 'effects'> {
+  readonly known: KnownRecords;
+  readonly confirmations: Confirmations;
+  readonly agenda: Agenda;
+  readonly pending: PendingChanges;
+  readonly abandoned: AbandonedCalls;
+  readonly checkpointEvery: number;
+  readonly isGone: (group: string, place: Place, runMs: number) => boolean;
+  readonly mayDeliver: (group: string, nowMs: number) => boolean;
+  /** Returns a number that is higher than all before. */
+  readonly nextCounter: () => number;
+}
+
+/** Serves the groups of a slot for as long as this node owns it under one claim, and keeps the queues of those that are in use. */
+export class OwnedSlot {
+  readonly claim: Claim;
+  readonly #ports: SlotPorts;
+  readonly #queues = new Map<string, GroupQueue>();
+  readonly #inherited: Inheritance;
+  readonly #checkpoints: Checkpoints;
+  readonly #changes: ChangeWriter;
+  readonly #rates: DeliveryRates;
+  readonly #jobs = new JobStates();
+  readonly #damageFoundMs = new PlaceMap<number>();
+  readonly #nextToken = (): Token => ({ epoch: this.claim.epoch, counter: this.#ports.nextCounter() });
+  /** Monotonic time at which the leases that earlier owners did not write down have ended, and a record can say so. */
+  #accountAtMs: number;
+
+  constructor(claim: Claim, ports: SlotPorts, { monotonicMs }: Now) {
+    const { known, options } = ports;
+    this.claim = claim;
+    this.#ports = ports;
+    this.#inherited = new Inheritance(monotonicMs, known.unknownLeasesBefore(claim, options.leaseMs));
+    this.#accountAtMs = this.#inherited.endOf(options.leaseMs);
+    this.#checkpoints = new Checkpoints(ports.checkpointEvery, known.applied);
+    this.#changes = this.#newChangeWriter();
+    this.#rates = new DeliveryRates(known.groups.all(), monotonicMs);
+    for (const state of known.groups.all()) this.#awaitCheckpoint(state);
+  }
+
+  /** The queues that are in memory, by group. */
+  get queues(): ReadonlyMap<string, GroupQueue> {
+    return this.#queues;
+  }
+
+  /** Refuses requests about a group that was removed. Those during a change of its topics or order have to be repeated. */
+  serve(request: GroupRequest, now: Now): void {
+    const { type, ticket, group } = request;
+    const { effects, pending, agenda } = this.#ports;
+    const queue = this.#load(group);
+    if (type === 'define' || type === 'remove' || type === 'replay') this.#changes.change(request, now);
+    else if (this.#changes.isBlocked(group)) effects.refuse(ticket, 'no-owner');
+    // `no-group` ends workers, and the next owner may not know a removal that is not confirmed.
+    else if (queue.state.isRemoved) effects.refuse(ticket, pending.has(group) ? 'no-owner' : 'no-group');
+    else this.#pass(request, queue, now);
+    agenda.touch(queue);
+  }
+
+  /** Reads the first messages of a group. Its queue is removed again if it stays without workers. */
+  inspect(group: string, now: Now): void {
+    if (!this.#changes.isBlocked(group)) this.#use(group).waiting.load(now);
+  }
+
+  /** A message that the group has not settled was erased. */
+  erased(group: string, place: Place, now: Now): void {
+    if (!this.#changes.isBlocked(group)) this.#queues.get(group)?.waiting.erased(place, now);
+  }
+
+  /** There may be new messages that the group can deliver. */
+  grew(group: string): void {
+    if (this.#queues.has(group)) this.#use(group).backlog.grew();
+  }
+
+  /** Records that an earlier owner could not confirm can arrive at any time. Changes among them count only if it ran release 0.2.0. */
+  arrivedLate(record: Extract<QueueRecord, { kind: 'change' | 'define' | 'replay' }>, now: Now): void {
+    if (record.kind === 'change') {
+      const isOpen = record.token.epoch < this.claim.epoch && !this.#ports.known.marks.isObsolete(record);
+      if (isOpen) this.#changes.arrivedLate(record);
+    } else if (this.#queues.has(record.group)) {
+      const queue = this.#use(record.group);
+      if (record.kind === 'replay') queue.backlog.readAgain(now);
+      else if (!isSameReading(queue.firstRules, queue.state.rules)) this.#unload(record.group);
+    }
+  }
+
+  /** Completes what earlier owners left open. Call it regularly while this node has the right to deliver. */
+  completeTakeover(now: Now): void {
+    const { known, options, effects } = this.#ports;
+    this.#changes.restate(now);
+    if (now.monotonicMs < this.#accountAtMs) return;
+    this.#accountAtMs = now.monotonicMs + options.leaseMs;
+    const claims = known.unaccounted.before(this.claim);
+    if (claims.length > 0) effects.write(claims.map((claim) => ({ kind: 'accounted', claim })));
+  }
+
+  /** Removes an idle queue from memory, with a checkpoint if one is due. */
+  retire(queue: GroupQueue): void {
+    this.#write(queue.state, [], [], () => {});
+    this.#forget(queue);
+  }
+
+  /** Another node owns the slot now, or is about to. `redirect` responds to a worker that waits. */
+  stop(releaseTo: Claim | undefined, now: Now, redirect: (ticket: number) => void): void {
+    this.#ports.confirmations.stop(this.claim.slot, now);
+    const leases: QueueRecord[] = [];
+    for (const queue of this.#queues.values()) {
+      leases.push(...queue.leaseRecords(queue.state.replay, now));
+      for (const ticket of queue.tickets) redirect(ticket);
+      this.#forget(queue);
+    }
+    if (releaseTo === undefined) return;
+    const release = { kind: 'release', to: releaseTo } as const;
+    const unknown = this.#inherited.remaining(now.monotonicMs);
+    // The leases come first: a node that knows of the release also knows them.
+    this.#ports.effects.write([...leases, unknown === undefined ? release : { ...release, unknown }]);
+  }
+
+  /** Passes a request to the part of its queue that handles it. */
+  #pass(request: Exclude<GroupRequest, Change>, queue: GroupQueue, now: Now): void {
+    const { effects, abandoned, pending, mayDeliver } = this.#ports;
+    const { ticket, group } = request;
+    switch (request.type) {
+      case 'lease': {
+        const { count, timeoutMs, call } = request;
+        if (abandoned.has(call)) effects.refuse(ticket, 'not-confirmed');
+        else queue.want({ ticket, count, deadlineMs: now.monotonicMs + timeoutMs, call });
+        break;
+      }
+      case 'abandon':
+        queue.abandon(ticket, request.calls, now);
+        break;
+      case 'settle':
+        queue.reports.settle(ticket, request.settlements, now);
+        break;
+      case 'extend':
+        queue.reports.extend(ticket, request.receipts, now);
+        break;
+      case 'progress':
+        for (const { receipt, progress } of request.reports) queue.reports.progress(receipt, progress, now);
+        effects.emit({ type: 'noted', ticket });
+        break;
+      case 'expire':
+        queue.waiting.expire(ticket, request.places, now);
+        break;
+      case 'read-jobs':
+        this.#readJobs(queue, ticket, request.jobs, now);
+        break;
+      case 'cancel-job':
+      case 'lease-job':
+        // The records would name the replay before the pending one, which makes them void.
+        if (pending.isReplaying(group)) effects.refuse(ticket, 'no-owner');
+        else if (!mayDeliver(group, now.monotonicMs)) effects.refuse(ticket, 'no-quorum');
+        else if (request.type === 'cancel-job') cancelJob(queue, request, now);
+        else leaseJob(queue, request, now);
+    }
+  }
+
+  #readJobs(queue: GroupQueue, ticket: number, jobs: readonly JobQuery[], now: Now): void {
+    const { state, exists } = queue;
+    // Loading settles the messages for other groups. That record would start this one, and retention would then wait for it.
+    if (exists) queue.waiting.load(now);
+    const ports: JobStatePorts = {
+      ...queue.ports,
+      explain: (job, then) => (exists ? queue.explain(job, then) : { kind: 'no-worker' }),
+      write: (records) => this.#write(state, records, [], () => {}),
+    };
+    this.#jobs.read(ports, jobs, now, (states) => {
+      if (states === undefined) this.#ports.effects.refuse(ticket, 'not-confirmed');
+      else this.#ports.effects.emit({ type: 'jobs', ticket, states });
+    });
+  }
+
+  #newChangeWriter(): ChangeWriter {
+    const { known, reader, pending, effects, confirmations } = this.#ports;
+    const { slot } = this.claim;
+    const portsOf = (group: string): ChangePorts => {
+      return { queue: this.#use(group), reader, applied: known.applied, nextToken: this.#nextToken };
+    };
+    return new ChangeWriter(
+      {
+        pending,
+        effects,
+        nextToken: this.#nextToken,
+        plan: (change, now) => planChange(change, portsOf(change.group), now),
+        planRestatement: (group) => planRestatement(portsOf(group)),
+        writeMark: (mark, confirmed) => confirmations.add(effects.write([mark]), slot, confirmed),
+        write: (group, records, confirmed) => this.#write(known.groups.get(group), records, [], confirmed),
+        ended: (...change) => this.#changed(...change),
+      },
+      known.marks.unfinished().filter((group) => slotOf(group) === slot),
+    );
+  }
+
+  #changed(group: string, changes: ChangePlan['changes'], confirmation: Confirmation, now: Now): void {
+    // What was read so far followed other rules, or lacks the erasures of the meantime.
+    if (changes === 'reading' && confirmation !== 'lost') this.#unload(group);
+    // Workers that wait ask once more, and learn of it.
+    if (changes === 'existence' && confirmation === 'held') this.#unload(group);
+    if (changes === 'progress' && confirmation === 'held') this.#queues.get(group)?.backlog.readAgain(now);
+    this.grew(group);
+  }
+
+  /** Like `#load`, and the queue advances at the end of the step. */
+  #use(group: string): GroupQueue {
+    const queue = this.#load(group);
+    this.#ports.agenda.touch(queue);
+    return queue;
+  }
+
+  /** Returns the queue of a group, which is in memory from now on. */
+  #load(group: string): GroupQueue {
+    const loaded = this.#queues.get(group);
+    if (loaded !== undefined) return loaded;
+    const { options, reader, results, random, effects, known, agenda, pending, isGone } = this.#ports;
+    const state = known.groups.get(group);
+    const queue: GroupQueue = new GroupQueue({
+      state,
+      reader,
+      results,
+      random,
+      effects,
+      options: { ...options, leaseMs: leaseMsOf(group, options.leaseMs) },
+      epoch: this.claim.epoch,
+      inherited: this.#inherited,
+      damageFoundMs: this.#damageFoundMs,
+      rates: this.#rates,
+      nextToken: this.#nextToken,
+      isGone: (place, runMs) => isGone(group, place, runMs),
+      isReplaying: () => pending.isReplaying(group),
+      write: (records, deadLetters, confirmed) =>
+        this.#write(state, records, deadLetters, (confirmation, now) => {
+          confirmed(confirmation, now);
+          if (this.#queues.get(group) === queue) agenda.touch(queue);
+        }),
+    });
+    this.#queues.set(group, queue);
+    agenda.added();
+    return queue;
+  }
+
+  /** Removes a queue from memory. Its waiting workers have to ask once more. */
+  #unload(group: string): void {
+    const queue = this.#queues.get(group);
+    if (queue === undefined) return;
+    for (const ticket of queue.tickets) this.#ports.effects.refuse(ticket, 'no-owner');
+    this.#forget(queue);
+    this.#awaitCheckpoint(queue.state);
+  }
+
+  #forget(queue: GroupQueue): void {
+    this.#queues.delete(queue.state.group);
+    this.#ports.agenda.removed(queue);
+    this.#ports.known.groups.forget(queue.state);
+  }
+
+  /** An idle queue ends with a checkpoint, also if no worker ever comes. Its records could not be erased otherwise. */
+  #awaitCheckpoint(state: GroupState): void {
+    if (this.#ports.agenda.isHalfFull || !this.#checkpoints.isDue(state, true)) return;
+    if (slotOf(state.group) === this.claim.slot) this.#use(state.group);
+  }
+
+  /** Writes records about a group, and a checkpoint if one is due. Without records, the group is idle. */
+  #write(
+    state: GroupState,
+    records: readonly (GroupRecord | JobResult)[],
+    deadLetters: readonly DeadLetter[],
+    onConfirmed: Confirmed,
+  ): void {
+    const { effects, confirmations } = this.#ports;
+    const checkpoint = this.#checkpoints.next(state, records.length === 0);
+    if (records.length === 0 && checkpoint === undefined) return;
+    const confirmed = this.#jobs.writing(records, onConfirmed);
+    const writeId = effects.write([...records, ...(checkpoint?.summary ?? [])], deadLetters);
+    confirmations.add(writeId, this.claim.slot, (confirmation, now) => {
+      if (confirmation === 'held' && checkpoint !== undefined) {
+        effects.write([checkpoint.end]);
+        this.#checkpoints.ended(state);
+      }
+      confirmed(confirmation, now);
+    });
+  }
+}
