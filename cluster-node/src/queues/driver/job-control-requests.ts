@@ -10,7 +10,8 @@ import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import type { Delivery } from '../core/events.ts';
 import type { JobQuery } from '../core/job-states.ts';
 import { findJob, type JobViews } from './job-statuses.ts';
-import type { QueueDriver, QueueRequest, QueueResponse } from './queue-driver.ts';
+import type { OwnerRequests } from './owner-requests.ts';
+import type { QueueDriver } from './queue-driver.ts';
 import type { JobControl, JobFilter } from './queue-service.ts';
 import { fencingToken } from './receipts.ts';
 import { RecentCancellations } from './recent-cancellations.ts';
@@ -22,8 +23,7 @@ export interface JobControlParts {
   readonly store: KeyValueReader;
   /** Aborted when this node stops. */
   readonly stopping: AbortSignal;
-  /** Returns the response of the core, and throws its refusals. */
-  readonly confirmed: (request: QueueRequest) => Promise<QueueResponse>;
+  readonly owner: OwnerRequests;
   /** Returns undefined, and ends the lease, if the message cannot be read. */
   readonly readJob: (group: string, delivery: Delivery) => Promise<Job | undefined>;
 }
@@ -47,7 +47,7 @@ export class JobControlRequests implements JobControl {
       if (place === undefined) continue;
       const { origin, seq } = place;
       const placeId = this.#parts.views.entry(origin, seq)?.id ?? id;
-      const response = await this.#parts.confirmed({ type: 'cancel-job', group, place: { origin, seq } });
+      const response = await this.#parts.owner.confirmed({ type: 'cancel-job', group, place: { origin, seq } });
       if (response.type !== 'job-cancelled' || response.token === undefined) continue;
       this.#cancellations.add(group, { id: placeId, fencingToken: fencingToken(response.token) });
     }
@@ -61,7 +61,7 @@ export class JobControlRequests implements JobControl {
     const { stopping } = this.#parts;
     const deadlineMs = performance.now() + waitMs;
     for (;;) {
-      await this.#requireOwnership(group);
+      await this.#parts.owner.requireOwnership(group);
       const leftMs = Math.max(0, Math.ceil(deadlineMs - performance.now()));
       const found = await this.#cancellations.after(group, BigInt(after), Math.min(leftMs, ownerCheckMs), [
         signal,
@@ -76,7 +76,7 @@ export class JobControlRequests implements JobControl {
     const letter = await this.#find(group, id, (_, job) => job?.topic === group && isDeadLetterTopic(group));
     if (letter === undefined) return {};
     const place = { origin: letter.origin, seq: letter.seq };
-    const response = await this.#parts.confirmed({ type: 'lease-job', group, place, call });
+    const response = await this.#parts.owner.confirmed({ type: 'lease-job', group, place, call });
     const [delivery] = response.type === 'leased' ? response.deliveries : [];
     if (delivery === undefined) return {};
     const job = await this.#parts.readJob(group, delivery);
@@ -86,13 +86,8 @@ export class JobControlRequests implements JobControl {
 
   async #find(group: string, id: string, isVisible: JobFilter): Promise<JobQuery | undefined> {
     const { driver } = this.#parts;
-    await this.#requireOwnership(group);
+    await this.#parts.owner.requireOwnership(group);
     const job = findJob(this.#parts, group, driver.queues.state(group)?.rules ?? { topics: [group] }, id, isVisible);
     return typeof job === 'string' ? undefined : job;
-  }
-
-  /** An empty request changes nothing, but throws `NOT_OWNER` at other nodes. */
-  async #requireOwnership(group: string): Promise<void> {
-    await this.#parts.confirmed({ type: 'extend', group, receipts: [] });
   }
 }

@@ -1,4 +1,4 @@
-import { setImmediate as nextTurn, setTimeout as pause } from 'node:timers/promises';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { JobChangesResponse, JobStatus, ProgressRequest } from '@grapevine/shared/contracts/job-api.ts';
 import type { Message } from '@grapevine/shared/contracts/message.ts';
 import type {
@@ -16,21 +16,20 @@ import type {
 import { asksForResult, deadLetterTopic, jobKeyOf, runHeader } from '@grapevine/shared/contracts/queue-headers.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
-import { backoffMs } from '@grapevine/shared/resilience/backoff.ts';
 import type { ClosedLogs } from '../../replication/closed-logs/closed-logs.ts';
 import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import { messageJson } from '../../storage/views/message-json.ts';
 import type { CompleteEntry } from '../../storage/views/stored-entry.ts';
 import type { Delivery, Outcome } from '../core/events.ts';
 import type { JobQuery, JobState } from '../core/job-states.ts';
-import { preferredOwner, slotOf } from '../core/slots.ts';
 import { addedSettingIn, givenRules } from './given-rules.ts';
 import { isGone } from './gone-messages.ts';
 import { GroupReports } from './group-reports.ts';
 import { JobControlRequests } from './job-control-requests.ts';
 import { type Found, JobMessages, type JobMessagesParts } from './job-messages.ts';
 import { findJob, type JobViews, statusOf } from './job-statuses.ts';
-import type { QueueDriver, QueueNode, QueueRequest, QueueResponse } from './queue-driver.ts';
+import { noQuorum, OwnerRequests } from './owner-requests.ts';
+import type { QueueDriver, QueueNode, QueueRequest } from './queue-driver.ts';
 import type { GroupFilter, JobControl, JobFilter, LeaseWait, QueueService } from './queue-service.ts';
 import { fencingToken, parseReceipt, receiptText } from './receipts.ts';
 import { SettlementBatches } from './settlement-batches.ts';
@@ -46,40 +45,29 @@ export interface WorkerRequestsParts extends JobMessagesParts {
   readonly store: KeyValueReader;
 }
 
-/** How long a request waits for an owner at least. The first owner of a group needs some milliseconds. */
-const ownerWaitMs = 2_000;
-/**
- * Time between two attempts of a request that found no owner, at first and at most: the first owner of a group needs some milliseconds, a
- * new one seconds.
- */
-const firstRetryMs = 5;
-const retryMs = 100;
-/** How long a response waits until enough voters have its records. BFFs wait for 10 s. */
-const confirmationMs = 8_000;
-
-type Refused = Extract<QueueResponse, { type: 'refused' }>;
-
 /** Serves the requests of workers at this node. */
 export class WorkerRequests implements QueueService {
   readonly control: JobControl;
   readonly #parts: WorkerRequestsParts;
+  readonly #owner: OwnerRequests;
   readonly #reports: GroupReports;
   readonly #messages: JobMessages;
   readonly #activity = new WorkerActivity(systemClock);
   readonly #stop = new AbortController();
   readonly #settlements = new SettlementBatches(async (group, settlements) => {
-    const response = await this.#confirmed({ type: 'settle', group, settlements });
+    const response = await this.#owner.confirmed({ type: 'settle', group, settlements });
     return response.type === 'settled' ? response.results : [];
   });
 
   constructor(parts: WorkerRequestsParts) {
     this.#parts = parts;
+    this.#owner = new OwnerRequests(parts);
     this.#reports = new GroupReports(parts, this.#activity);
     this.#messages = new JobMessages(parts);
     this.control = new JobControlRequests({
       ...parts,
       stopping: this.#stop.signal,
-      confirmed: (request) => this.#confirmed(request),
+      owner: this.#owner,
       readJob: async (group, delivery) =>
         this.#jobOf(group, delivery, (await this.#messages.read([group], [delivery]))[0]),
     });
@@ -91,14 +79,11 @@ export class WorkerRequests implements QueueService {
 
   async topicsOf(group: string, ifNew?: readonly string[]): Promise<readonly string[]> {
     const { driver } = this.#parts;
-    const deadlineMs = performance.now() + ownerWaitMs;
-    // A node that has just started still reads the records of the queues.
-    while (!driver.hasStarted && performance.now() < deadlineMs) await pause(retryMs);
+    if (!driver.hasStarted) await this.#owner.waitForStart();
     const state = driver.queues.state(group);
     const exists = state?.isNew === false;
     // The owner may have confirmed a definition that has not arrived here. Without it, the caller would be refused for the wrong topics.
-    const owner = exists ? undefined : this.#otherOwner(driver.queues.ownerOf(group));
-    if (owner !== undefined && driver.hasQuorum) throw notOwner(group, owner);
+    if (!exists) this.#owner.requireNoOtherOwner(group);
     return (exists ? undefined : ifNew) ?? state?.rules.topics ?? [group];
   }
 
@@ -109,7 +94,7 @@ export class WorkerRequests implements QueueService {
     for (;;) {
       const timeoutMs = (): number => (this.#parts.driver.isWorthWaiting(group) ? leftMs() : 0);
       const request = (): QueueRequest => ({ type: 'lease', group, count, timeoutMs: timeoutMs(), call });
-      const response = await this.#activity.waitFor(group, principal, this.#request(request, waitMs, signals));
+      const response = await this.#activity.waitFor(group, principal, this.#owner.request(request, waitMs, signals));
       const deliveries = response.type === 'leased' ? response.deliveries : [];
       this.#parts.driver.jobChanges.noteJobs(group, deliveries);
       const topics = this.#parts.driver.queues.state(group)?.rules.topics ?? [];
@@ -135,13 +120,13 @@ export class WorkerRequests implements QueueService {
 
   async extend(group: string, receipts: readonly string[], principal: string): Promise<ExtendResponse> {
     this.#activity.noteExtension(group, principal);
-    const response = await this.#confirmed({ type: 'extend', group, receipts: receipts.map(parseReceipt) });
+    const response = await this.#owner.confirmed({ type: 'extend', group, receipts: receipts.map(parseReceipt) });
     return { leaseMs: response.type === 'extended' ? [...response.leaseMs] : [] };
   }
 
   async reportProgress(group: string, request: ProgressRequest): Promise<void> {
     const reports = request.reports.map(({ receipt, progress }) => ({ receipt: parseReceipt(receipt), progress }));
-    await this.#confirmed({ type: 'progress', group, reports });
+    await this.#owner.confirmed({ type: 'progress', group, reports });
     this.#parts.driver.jobChanges.noteJobs(
       group,
       reports.map(({ receipt }) => receipt),
@@ -151,8 +136,7 @@ export class WorkerRequests implements QueueService {
   async readJobs(group: string, ids: readonly string[], isVisible: JobFilter): Promise<JobStatus[]> {
     const { driver } = this.#parts;
     const topics = await this.topicsOf(group);
-    const owner = this.#otherOwner(driver.queues.ownerOf(group));
-    if (owner !== undefined && driver.hasQuorum) throw notOwner(group, owner);
+    this.#owner.requireNoOtherOwner(group);
     const rules = { ...driver.queues.state(group)?.rules, topics };
     const found = ids.map((id) => ({ id, job: findJob(this.#parts, group, rules, id, isVisible) }));
     const jobs = found.flatMap(({ id, job }) => {
@@ -177,7 +161,7 @@ export class WorkerRequests implements QueueService {
   }
 
   async abandon(group: string, calls: readonly string[]): Promise<void> {
-    await this.#confirmed({ type: 'abandon', group, calls });
+    await this.#owner.confirmed({ type: 'abandon', group, calls });
   }
 
   async define(group: string, { skipBeforeMs, ...settings }: GroupSettings): Promise<void> {
@@ -187,20 +171,19 @@ export class WorkerRequests implements QueueService {
     }
     const added = addedSettingIn(settings);
     if (added !== undefined) await this.#requireAddedRules(added);
-    await this.#confirmed({ type: 'define', group, rules: givenRules(settings), skipBeforeMs });
+    await this.#owner.confirmed({ type: 'define', group, rules: givenRules(settings), skipBeforeMs });
   }
 
   async remove(group: string): Promise<void> {
-    await this.#confirmed({ type: 'remove', group });
+    await this.#owner.confirmed({ type: 'remove', group });
   }
 
   async replay(group: string, { fromMs }: ReplayRequest): Promise<void> {
-    await this.#confirmed({ type: 'replay', group, fromMs });
+    await this.#owner.confirmed({ type: 'replay', group, fromMs });
   }
 
   async inspect(group: string, part: ListPart): Promise<GroupReport> {
-    // An empty request changes nothing, but finds the owner.
-    await this.#confirmed({ type: 'extend', group, receipts: [] });
+    await this.#owner.requireOwnership(group);
     const { driver } = this.#parts;
     // Otherwise every message would seem to wait for a worker.
     if (!driver.hasQuorum || !driver.isWorthWaiting(group)) throw noQuorum(driver);
@@ -223,7 +206,7 @@ export class WorkerRequests implements QueueService {
 
   async #statesOf(group: string, jobs: readonly JobQuery[]): Promise<readonly JobState[]> {
     const { driver } = this.#parts;
-    const response = await this.#confirmed({ type: 'read-jobs', group, jobs });
+    const response = await this.#owner.confirmed({ type: 'read-jobs', group, jobs });
     // Another node may own the group by now.
     if (!driver.isWorthWaiting(group)) throw noQuorum(driver);
     return response.type === 'jobs' ? response.states : [];
@@ -244,97 +227,6 @@ export class WorkerRequests implements QueueService {
     if (deliveries.length === 0) return;
     const settlements = deliveries.map((receipt) => ({ receipt, outcome: { kind: 'release' } }) as const);
     void this.#parts.driver.request({ type: 'settle', group, settlements });
-  }
-
-  /** Like `#request`, for requests that are complete once a majority of the voters has their records. */
-  #confirmed(request: QueueRequest): Promise<QueueResponse> {
-    const { promise, resolve, reject } = Promise.withResolvers<QueueResponse>();
-    const { driver } = this.#parts;
-    let waitedMs = 0;
-    const timer = setInterval(() => {
-      waitedMs += ownerWaitMs;
-      // If this node is cut off, the worker should go to the next owner.
-      const isCutOff = driver.hasStarted && !driver.isWorthWaiting(request.group);
-      if (waitedMs < confirmationMs && !isCutOff) return;
-      clearInterval(timer);
-      reject(notConfirmed());
-    }, ownerWaitMs).unref();
-    void this.#request(() => request, 0, [])
-      .then(resolve, reject)
-      .then(() => clearInterval(timer));
-    return promise;
-  }
-
-  /** Waits while the group has no owner, for `waitMs` or a little longer. */
-  async #request(request: () => QueueRequest, waitMs: number, signals: readonly AbortSignal[]): Promise<QueueResponse> {
-    const startedMs = performance.now();
-    for (let retry = 0; ; retry++) {
-      const attempt = request();
-      const { group } = attempt;
-      this.#requireFirstOwner(group);
-      const response = await this.#parts.driver.request(attempt, ...signals);
-      if (response.type !== 'refused') return response;
-      const error = this.#errorOf(group, response);
-      const patienceMs = error.code === 'UNAVAILABLE' ? Math.max(waitMs, ownerWaitMs) : ownerWaitMs;
-      const isTemporary = error.code === 'UNAVAILABLE' || error.code === 'NO_QUORUM';
-      // The next owner may know of leases for this request. An error makes the BFF abandon them.
-      const mayHaveLeased = attempt.type === 'lease' && response.why === 'not-confirmed';
-      const isEnded = mayHaveLeased || signals.some(({ aborted }) => aborted);
-      if (!isTemporary || isEnded || performance.now() - startedMs >= patienceMs) throw error;
-      const pauseMs = backoffMs({ firstMs: firstRetryMs, maxMs: retryMs }, retry);
-      await pause(pauseMs, undefined, { signal: AbortSignal.any([...signals]) }).catch(() => undefined);
-    }
-  }
-
-  /**
-   * The node that should own a group has to be the first to claim it: if another one did, the group would change its owner immediately, and
-   * its workers would wait for two seconds.
-   */
-  #requireFirstOwner(group: string): void {
-    const { available, nodeName, queues } = this.#parts.driver;
-    const owner = queues.ownerOf(group) === undefined ? preferredOwner(slotOf(group), available) : undefined;
-    if (owner !== undefined && owner !== nodeName) throw notOwner(group, owner);
-  }
-
-  #errorOf(group: string, { why, owner: origin }: Refused): GrapevineError {
-    const { driver } = this.#parts;
-    const retry = { retryAfterSeconds: 1 };
-    switch (why) {
-      case 'too-many':
-        return new GrapevineError('OVERLOADED', `Too many requests are waiting for the group ${group}.`, retry);
-      case 'different-topics':
-        return new GrapevineError(
-          'GROUP_IN_USE',
-          `The group ${group} has other topics, another filter or another order, and has workers or has processed or skipped messages.`,
-        );
-      case 'in-use':
-        return new GrapevineError('DEAD_LETTER_IN_USE', 'Another request or a worker has this dead letter.', retry);
-      case 'no-group':
-        return new GrapevineError('NO_GROUP', `There is no group ${group}.`);
-      case 'store-failed':
-        return new GrapevineError(
-          'UNAVAILABLE',
-          'The disk of this node refused the records, or a dead letter needs its body from the archive. Repeat the request.',
-          retry,
-        );
-      case 'no-quorum':
-        return noQuorum(driver);
-      case 'not-confirmed':
-        return notConfirmed();
-      case 'not-owner':
-      case 'no-owner': {
-        if (!driver.hasQuorum) return noQuorum(driver);
-        const owner = this.#otherOwner(origin);
-        return owner === undefined ? noOwner(group) : notOwner(group, owner);
-      }
-    }
-  }
-
-  /** Returns the name of the node with the origin of an owner, unless it is this one or not alive. */
-  #otherOwner(origin: string | undefined): string | undefined {
-    const { driver, node } = this.#parts;
-    const name = node.members().find((member) => member.origin === origin && member.state === 'alive')?.name;
-    return name === driver.nodeName ? undefined : name;
   }
 
   /** Returns undefined for a message that cannot be delivered: it was erased since, or has to be repaired first. */
@@ -382,29 +274,4 @@ function attemptsIn(settlements: SettleRequest['settlements'], results: SettleRe
     else if (one.outcome === 'reject' || (one.outcome === 'retry' && one.postpone !== true)) attempts.failed++;
   });
   return attempts;
-}
-
-function notOwner(group: string, owner: string): GrapevineError {
-  const detail = `The node ${owner} delivers the messages of ${group}.`;
-  return new GrapevineError('NOT_OWNER', detail, { extensions: { owner } });
-}
-
-function noOwner(group: string): GrapevineError {
-  return new GrapevineError('UNAVAILABLE', `No node delivers the messages of ${group} yet; one is about to.`, {
-    retryAfterSeconds: 1,
-  });
-}
-
-function notConfirmed(): GrapevineError {
-  const found = 'A majority of the voters has not confirmed this in time.';
-  return new GrapevineError('NO_QUORUM', `${found} It may still happen; repeating the request is harmless.`, {
-    retryAfterSeconds: 1,
-  });
-}
-
-function noQuorum({ nodeName, hasQuorum, missingVoters }: QueueDriver): GrapevineError {
-  const found = `The node ${nodeName} does not reach a majority of the voters.`;
-  return new GrapevineError('NO_QUORUM', hasQuorum ? found : `${found} ${missingVoters}`, {
-    retryAfterSeconds: 1,
-  });
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { WorkerRequests } from './worker-requests.ts';
+import { OwnerRequests } from './owner-requests.ts';
 
 for (const [hasQuorum, expectedMs] of [
   [true, 8_000],
@@ -16,7 +16,7 @@ for (const [hasQuorum, expectedMs] of [
       request: () => new Promise(() => {}),
     };
     const seen = { code: undefined, afterMs: 0 };
-    new WorkerRequests({ driver }).remove('jobs').catch(({ code }) => (seen.code = code));
+    new OwnerRequests({ driver }).confirmed({ type: 'remove', group: 'jobs' }).catch(({ code }) => (seen.code = code));
     for (; seen.code === undefined && seen.afterMs < 60_000; seen.afterMs += 1_000) {
       t.mock.timers.tick(1_000);
       await nextTurn();
