@@ -10,10 +10,10 @@
 export type { ListedMessage, WaitingMessage } from './message-list.ts';
 export { GrapevineProvider, type GrapevineProviderProps, useGrapevine } from './provider.ts';
 export { useConnection } from './use-connection.ts';
-export { useCount } from './use-count.ts';
 export { useJob } from './use-job.ts';
 export { type Messages, useMessages } from './use-messages.ts';
 export { usePresence } from './use-presence.ts';
 export { useSignals } from './use-signals.ts';
 export { useTopicState } from './use-topic-state.ts';
+export { useUnread } from './use-unread.ts';
 export { useUser } from './use-user.ts';

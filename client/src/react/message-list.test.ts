@@ -5,41 +5,46 @@ import { listOf } from './message-list.ts';
 function stored(second, key, body, headers = {}) {
   return { id: `${second}`, key, body, headers, endsKey: body === '', createdAt: new Date(second * 1_000) };
 }
-const writtenAt = (second) => ({ 'written-at': new Date(second * 1_000).toISOString() });
-const bodies = ({ messages }) => messages.map(({ body }) => body);
+const editOf = (second) => ({ 'edit-of': new Date(second * 1_000).toISOString() });
+const list = (versions, { fromMs = -Infinity, unsent = [], previous = [] } = {}) =>
+  listOf({ versions, fromMs, unsent }, previous);
+const fields = (messages, name) => messages.map((message) => message[name]);
 
 test('an edit keeps the place of its message, and an ended key disappears', () => {
   const versions = [stored(1, 'a', 'Helo'), stored(2, 'b', 'Oops'), stored(3, undefined, 'Hi')];
-  const list = listOf([...versions, stored(4, 'a', 'Hello'), stored(5, 'b', '')], [], 0);
-  assert.deepEqual(bodies(list), ['Hello', 'Hi']);
-  assert.deepEqual(
-    list.messages.map(({ isEdited }) => isEdited),
-    [true, false],
-  );
-});
-
-test('a version that arrives late does not replace a newer one', () => {
-  assert.deepEqual(bodies(listOf([stored(2, 'a', 'new'), stored(1, 'a', 'old')], [], 0)), ['new']);
+  const messages = list([...versions, stored(4, 'a', 'Hello'), stored(5, 'b', '')]);
+  assert.deepEqual(fields(messages, 'body'), ['Hello', 'Hi']);
+  assert.deepEqual(fields(messages, 'isEdited'), [true, false]);
 });
 
 test('the edit of an older message appears only with the page of that message', () => {
-  const newest = [stored(5, 'b', 'recent'), stored(6, 'a', 'edited', writtenAt(1))];
-  assert.deepEqual(bodies(listOf(newest, [], 5_000)), ['recent']);
-  assert.deepEqual(bodies(listOf([stored(1, 'a', 'first'), ...newest], [], 1_000)), ['edited', 'recent']);
+  const newest = [stored(5, 'b', 'recent'), stored(6, 'a', 'edited', editOf(1)), stored(7, 'c', 'same ms', editOf(5))];
+  assert.deepEqual(fields(list(newest, { fromMs: 5_000 }), 'body'), ['recent']);
+  const all = [stored(1, 'a', 'first'), { ...stored(5, 'c', 'first'), id: 'other' }, ...newest];
+  assert.deepEqual(fields(list(all, { fromMs: 1_000 }), 'body'), ['edited', 'same ms', 'recent']);
 });
 
-test('a time of writing that is invalid or in the future is ignored', () => {
-  const versions = [stored(1, 'a', 'a', writtenAt(9)), stored(2, 'b', 'b', { 'written-at': 'x' }), stored(3, 'c', 'c')];
-  assert.deepEqual(bodies(listOf(versions, [], 0)), ['a', 'b', 'c']);
+test('an author cannot choose the time or the place of a message', () => {
+  const claims = [editOf(1), editOf(9), { 'edit-of': 'x' }];
+  const versions = [stored(2, 'honest', 'Hi'), ...claims.map((headers, i) => stored(3 + i, `k${i}`, 'Ha', headers))];
+  assert.deepEqual(fields(list(versions), 'writtenAt'), fields(versions, 'createdAt'));
 });
 
-test('a waiting edit is shown in its message, a refused one beside it', () => {
+test('a write that two nodes have stored is one message, and not edited', () => {
+  const headers = { 'write-id': 'w' };
+  assert.deepEqual(fields(list([stored(1, 'a', 'Hi', headers), stored(2, 'a', 'Hi', headers)]), 'isEdited'), [false]);
+});
+
+test('a waiting edit is shown in its message, until it has left the outbox', () => {
   const versions = [stored(1, 'a', 'stored')];
-  const edit = { key: 'a', body: 'edited', headers: writtenAt(1) };
-  const fresh = { key: 'b', body: 'new', headers: {} };
-  const list = listOf(versions, [edit, fresh], 0);
-  assert.deepEqual([bodies(list), list.messages[0].isWaiting, list.waiting], [['edited'], true, [fresh]]);
-  const refused = { ...edit, error: new Error('Too large.') };
-  const afterwards = listOf(versions, [refused], 0);
-  assert.deepEqual([bodies(afterwards), afterwards.waiting], [['stored'], [refused]]);
+  const previous = list(versions, { unsent: [{ key: 'a', body: 'edited', headers: editOf(1) }] });
+  assert.deepEqual([previous[0].body, previous[0].isWaiting], ['edited', true]);
+  assert.deepEqual(fields(list(versions, { previous }), 'body'), ['stored']);
+});
+
+test('messages that have not changed stay the same objects', () => {
+  const versions = [stored(1, 'a', 'one'), stored(2, 'b', 'two')];
+  const previous = list(versions);
+  const next = list([...versions, stored(3, 'b', 'edited')], { previous });
+  assert.deepEqual([next[0] === previous[0], next[1].body], [true, 'edited']);
 });

@@ -4,12 +4,15 @@ import type { GrapevineError, Message, UnsentMessage } from '../connect.ts';
 
 /** The header by which a stored message is recognised as one that waited in the outbox. It repeats the idempotency key, which readers do not get. */
 export const writeHeader = 'write-id';
-/** The header of an edit, with the time of the first version in ISO 8601. It keeps the message in its place when that version is not loaded. */
-export const writtenHeader = 'written-at';
+/**
+ * The header of an edit, with the time of the first version in ISO 8601. It only tells readers that this version is in an older page. Authors
+ * choose it, so it never decides the time or the place of a message.
+ */
+export const editHeader = 'edit-of';
 
 /** The newest version of a message. */
 export interface ListedMessage<Body = unknown> extends Message<Body> {
-  /** When its first version was stored. */
+  /** When a node stored its first version. */
   readonly writtenAt: Date;
   readonly isEdited: boolean;
   /** Whether `body` is that of an edit which is still in the outbox. */
@@ -21,42 +24,52 @@ export interface WaitingMessage<Body = unknown> extends UnsentMessage<Body> {
   readonly error?: GrapevineError | undefined;
 }
 
-export interface MessageList<Body> {
-  /** In the order in which they were written. */
-  readonly messages: readonly ListedMessage<Body>[];
-  /** New messages that are not stored yet, and writes that were refused. */
-  readonly waiting: readonly WaitingMessage<Body>[];
+export function isEdit({ headers }: Pick<Message, 'headers'>): boolean {
+  return headers[editHeader] !== undefined;
 }
 
-/** `versions` are in the order of their pages and arrival. Messages that were written before `fromMs` are left out: they belong to older pages. */
+/** The same for all versions of a message. */
+export function nameOf({ id, key }: Pick<Message, 'id' | 'key'>): string {
+  return key === undefined ? `id ${id}` : `key ${key}`;
+}
+
+export interface ListSource<Body> {
+  /** Oldest first. */
+  readonly versions: readonly Message<Body>[];
+  /** Messages that were written before this time belong to older pages, and are left out. */
+  readonly fromMs: number;
+  /** What waits in the outbox, oldest first. */
+  readonly unsent: readonly UnsentMessage<Body>[];
+}
+
+/** The messages in the order in which they were written. Those that have not changed are the objects of `previous`, so that React can skip them. */
 export function listOf<Body>(
-  versions: readonly Message<Body>[],
-  unsent: readonly WaitingMessage<Body>[],
-  fromMs: number,
-): MessageList<Body> {
-  const newest = new Map<string, ListedMessage<Body>>();
-  for (const version of [...versions].sort((a, b) => +a.createdAt - +b.createdAt)) {
-    const name = version.key === undefined ? `id ${version.id}` : `key ${version.key}`;
-    const earlier = newest.get(name)?.writtenAt;
-    const claimedMs = Date.parse(version.headers[writtenHeader] ?? '');
-    const first = earlier ?? (claimedMs <= +version.createdAt ? new Date(claimedMs) : undefined);
-    const writtenAt = first ?? version.createdAt;
-    if (version.endsKey) newest.delete(name);
-    else newest.set(name, { ...version, writtenAt, isEdited: first !== undefined, isWaiting: false });
+  { versions, fromMs, unsent }: ListSource<Body>,
+  previous: readonly ListedMessage<Body>[],
+): ListedMessage<Body>[] {
+  const histories = new Map<string, { readonly first: Message<Body>; readonly newest: Message<Body> }>();
+  for (const version of versions) {
+    const name = nameOf(version);
+    if (version.endsKey) histories.delete(name);
+    else histories.set(name, { first: histories.get(name)?.first ?? version, newest: version });
   }
-  const waiting: WaitingMessage<Body>[] = [];
-  for (const write of unsent) {
-    const name = `key ${write.key}`;
-    const edited = newest.get(name);
-    if (write.error !== undefined || write.headers[writtenHeader] === undefined) waiting.push(write);
-    else if (edited !== undefined) newest.set(name, withEdit(edited, write));
-  }
-  const messages = [...newest.values()].filter(({ writtenAt }) => +writtenAt >= fromMs);
-  return { messages: messages.sort((a, b) => +a.writtenAt - +b.writtenAt), waiting };
+  const edits = new Map(unsent.filter(isEdit).map((edit) => [edit.key, edit]));
+  const listed = new Map(previous.map((message) => [message.id, message]));
+  return [...histories.values()].flatMap(({ first, newest }) => {
+    const writtenAt = first.createdAt;
+    if (+writtenAt < fromMs || Date.parse(first.headers[editHeader] ?? '') <= fromMs) return [];
+    const edit = newest.key === undefined ? undefined : edits.get(newest.key);
+    if (edit !== undefined) return { ...withBody(newest, edit), writtenAt, isEdited: true, isWaiting: true };
+    // Two nodes can store one write, and the second copy is no edit.
+    const isEdited = isEdit(newest) || (newest !== first && newest.headers[writeHeader] === undefined);
+    const known = listed.get(newest.id);
+    if (known?.writtenAt === writtenAt && !known.isWaiting) return known;
+    return { ...newest, writtenAt, isEdited, isWaiting: false };
+  });
 }
 
-function withEdit<Body>(message: ListedMessage<Body>, edit: UnsentMessage<Body>): ListedMessage<Body> {
+function withBody<Body>(message: Message<Body>, edit: UnsentMessage<Body>): Message<Body> {
   const { bytes: _bytes, ...rest } = message;
   const { body, bytes, contentType, headers } = edit;
-  return { ...rest, body, ...(bytes && { bytes }), contentType, headers, isEdited: true, isWaiting: true };
+  return { ...rest, body, ...(bytes && { bytes }), contentType, headers };
 }

@@ -1,17 +1,23 @@
-import type { Grapevine, Message, Outbox, OutboxChange, Page } from '../connect.ts';
+import type { Grapevine, Message, Outbox, OutboxChange, Page, PageOptions, UnsentMessage } from '../connect.ts';
+import { pause } from '../transport/retry.ts';
+import { History } from './history.ts';
 import { keepTrying } from './keep-trying.ts';
-import { listOf, type MessageList, type WaitingMessage, writeHeader } from './message-list.ts';
+import { isEdit, type ListedMessage, listOf, type WaitingMessage, writeHeader } from './message-list.ts';
 
 /** Longest time in milliseconds for which a sent message still counts as waiting, so that it does not vanish until the subscription delivers it. */
 const arrivalMs = 10_000;
 
-export interface WindowView<Body> extends MessageList<Body> {
-  /** True until the first page has been read. */
+export interface WindowView<Body> {
+  /** In the order in which they were written. A message stays the same object until it changes. */
+  readonly messages: readonly ListedMessage<Body>[];
+  /** Writes that were refused, and new messages that are not stored yet. */
+  readonly waiting: readonly WaitingMessage<Body>[];
+  /** True until the first page has been read, or has failed. */
   readonly isLoading: boolean;
   readonly hasOlder: boolean;
   /** Reads the page before the oldest message. Does nothing while one is being read. */
   readonly loadOlder: () => void;
-  /** The consistency token after the newest message. Save it to count the unread ones. */
+  /** The consistency token after the newest message. Save it for `useUnread`. */
   readonly position: string | undefined;
 }
 
@@ -22,20 +28,18 @@ export interface WindowSource {
   readonly pageSize: number;
 }
 
-/** The newest messages of a topic, which grow by live messages at one end and by older pages at the other. It lasts until `signal` is aborted. */
+/** Keeps the history of a topic and its messages in the outbox up to date, and shows them together. It lasts until `signal` is aborted. */
 export class MessageWindow<Body> {
   readonly #source: WindowSource;
   readonly #show: (view: WindowView<Body>) => void;
   readonly #signal: AbortSignal;
-  #versions: Message<Body>[] = [];
-  /** Ids of erased messages. An erasure can overtake its message, or a page that has it. */
-  readonly #erased = new Set<string>();
+  readonly #history = new History<Body>();
   /** By idempotency key. */
-  readonly #unsent = new Map<string, WaitingMessage<Body>>();
-  /** Idempotency keys of writes that have arrived. They can still be in the outbox. */
-  readonly #arrived = new Set<string>();
-  #oldest: Page<Body> | undefined;
+  readonly #unsent = new Map<string, UnsentMessage<Body>>();
+  #messages: readonly ListedMessage<Body>[] = [];
+  /** Undefined until the first page has been read. */
   #position: string | undefined;
+  #willShow = false;
   #wantOlder = (): void => undefined;
   readonly #loadOlder = (): void => this.#wantOlder();
 
@@ -55,48 +59,55 @@ export class MessageWindow<Body> {
     const since = page.consistencyToken;
     this.#position = since;
     this.#prepend(page);
-    await Promise.all([this.#followMessages(since), this.#followErasures(since), this.#readOlderPages(page)]);
+    await Promise.all([this.#followMessages(since), this.#followErasures(since), this.#readOlderPages()]);
   }
 
   async #followMessages(since: string): Promise<void> {
     const { client, topic } = this.#source;
     for await (const message of client.subscribe<Body>(topic, { since, signal: this.#signal })) {
       this.#position = message.consistencyToken;
-      this.#versions.push(message);
+      this.#history.add(message);
       this.#noteArrival(message);
-      this.#render();
+      this.#showSoon();
     }
   }
 
   async #followErasures(since: string): Promise<void> {
     const { client, topic } = this.#source;
     for await (const { id } of client.erasures(topic, { since, signal: this.#signal })) {
-      this.#erased.add(id);
-      this.#render();
+      this.#history.erase(id);
+      this.#showSoon();
     }
   }
 
-  async #readOlderPages(page: Page<Body>): Promise<void> {
-    while (page.hasPreviousPage && page.startCursor !== undefined) {
+  async #readOlderPages(): Promise<void> {
+    for (;;) {
       await new Promise<void>((resolve) => {
         this.#wantOlder = resolve;
       });
-      page = await this.#read({ before: page.startCursor });
-      this.#prepend(page);
+      await this.#readOlderPage();
     }
   }
 
-  #read(place: { readonly before?: string }): Promise<Page<Body>> {
+  async #readOlderPage(): Promise<void> {
+    const { older } = this.#history;
+    if (older === undefined) return;
+    const page = await this.#read(older);
+    // If the history has dropped messages meanwhile, this page would leave a gap.
+    if (older === this.#history.older) this.#prepend(page);
+    else await this.#readOlderPage();
+  }
+
+  #read(place: PageOptions): Promise<Page<Body>> {
     const { client, topic, pageSize } = this.#source;
     const signal = this.#signal;
     return keepTrying(() => client.messages<Body>(topic, { ...place, last: pageSize, signal }), signal);
   }
 
   #prepend(page: Page<Body>): void {
-    this.#oldest = page;
-    this.#versions = [...page.messages, ...this.#versions];
+    this.#history.prepend(page);
     for (const message of page.messages) this.#noteArrival(message);
-    this.#render();
+    this.#showSoon();
   }
 
   async #followOutbox(): Promise<void> {
@@ -104,37 +115,48 @@ export class MessageWindow<Body> {
     if (outbox === undefined) return;
     const stop = outbox.watch((change) => this.#applyChange(change));
     this.#signal.addEventListener('abort', stop);
-    for (const message of await outbox.waiting()) {
-      if (!this.#unsent.has(message.idempotencyKey)) this.#applyChange({ state: 'waiting', message, error: undefined });
+    for (const message of await outbox.waiting()) this.#applyChange({ state: 'waiting', message, error: undefined });
+  }
+
+  #applyChange({ state, message }: OutboxChange): void {
+    const { topic, headers, idempotencyKey } = message;
+    if (topic !== this.#source.topic || headers[writeHeader] !== idempotencyKey) return;
+    const remove = (): void => {
+      if (this.#unsent.delete(idempotencyKey)) this.#showSoon();
+    };
+    if (state === 'refused') remove();
+    else if (state === 'sent') pause(arrivalMs, this.#signal).then(remove, remove);
+    else if (!this.#history.versions.some((version) => version.headers[writeHeader] === idempotencyKey)) {
+      this.#unsent.set(idempotencyKey, message as UnsentMessage<Body>);
+      this.#showSoon();
     }
   }
 
-  #applyChange({ state, message, error }: OutboxChange): void {
-    const { topic, headers, idempotencyKey } = message;
-    if (topic !== this.#source.topic || headers[writeHeader] !== idempotencyKey) return;
-    if (this.#arrived.has(idempotencyKey)) return;
-    this.#unsent.set(idempotencyKey, { ...(message as WaitingMessage<Body>), error });
-    if (state === 'sent') setTimeout(() => this.#unsent.delete(idempotencyKey) && this.#render(), arrivalMs);
-    this.#render();
-  }
-
   #noteArrival({ headers }: Message<Body>): void {
-    const idempotencyKey = headers[writeHeader];
-    if (idempotencyKey === undefined) return;
-    this.#arrived.add(idempotencyKey);
-    this.#unsent.delete(idempotencyKey);
+    this.#unsent.delete(headers[writeHeader] ?? '');
   }
 
-  #render(): void {
-    this.#versions = this.#versions.filter(({ id }) => !this.#erased.has(id));
-    const hasOlder = this.#oldest?.hasPreviousPage ?? false;
-    const fromMs = hasOlder ? (this.#oldest?.messages[0]?.createdAt.getTime() ?? 0) : Number.NEGATIVE_INFINITY;
-    this.#show({
-      ...listOf(this.#versions, [...this.#unsent.values()], fromMs),
-      isLoading: this.#oldest === undefined,
-      hasOlder,
+  /** Messages come in bursts, for example after an outage. Each burst is listed once. */
+  #showSoon(): void {
+    if (this.#willShow) return;
+    this.#willShow = true;
+    setTimeout(() => {
+      this.#willShow = false;
+      this.#show(this.#view());
+    });
+  }
+
+  #view(): WindowView<Body> {
+    const { versions, fromMs, older } = this.#history;
+    const unsent = [...this.#unsent.values()];
+    this.#messages = listOf({ versions, fromMs, unsent }, this.#messages);
+    return {
+      messages: this.#messages,
+      waiting: unsent.filter((write) => !isEdit(write)),
+      isLoading: this.#position === undefined,
+      hasOlder: older !== undefined,
       loadOlder: this.#loadOlder,
       position: this.#position,
-    });
+    };
   }
 }

@@ -1,5 +1,6 @@
 import { createContext, createElement, type ReactElement, type ReactNode, useContext, useMemo } from 'react';
 import type { Grapevine, Outbox } from '../connect.ts';
+import { type Refusals, useRefusals } from './use-refusals.ts';
 
 export interface GrapevineProviderProps {
   /** Create it once, outside components. */
@@ -9,13 +10,14 @@ export interface GrapevineProviderProps {
   readonly children?: ReactNode;
 }
 
-type Provided = Omit<GrapevineProviderProps, 'children'>;
+type Provided = Omit<GrapevineProviderProps, 'children'> & Refusals;
 
 const context = createContext<Provided | undefined>(undefined);
 
 /** Gives the hooks below it their client. It closes neither the client nor the outbox. */
 export function GrapevineProvider({ client, outbox, children }: GrapevineProviderProps): ReactElement {
-  const value = useMemo(() => ({ client, outbox }), [client, outbox]);
+  const refusals = useRefusals(outbox);
+  const value = useMemo(() => ({ client, outbox, ...refusals }), [client, outbox, refusals]);
   return createElement(context.Provider, { value }, children);
 }
 

@@ -1,7 +1,7 @@
 import { useCallback, useMemo } from 'react';
 import type { PublishOptions } from '../connect.ts';
 import { randomKey } from '../message.ts';
-import { type ListedMessage, writeHeader, writtenHeader } from './message-list.ts';
+import { editHeader, type ListedMessage, type WaitingMessage, writeHeader } from './message-list.ts';
 import { MessageWindow, type WindowView } from './message-window.ts';
 import { useProvided } from './provider.ts';
 import { type Follow, useLive } from './use-live.ts';
@@ -18,6 +18,8 @@ interface Writes<Body> {
 }
 
 export interface Messages<Body = unknown> extends WindowView<Body>, Writes<Body> {
+  /** Removes a refused write from `waiting`. */
+  readonly dismiss: (refused: WaitingMessage<Body>) => void;
   /** Why the list is no longer live. */
   readonly error: Error | undefined;
 }
@@ -31,18 +33,26 @@ const loading: WindowView<never> = {
   position: undefined,
 };
 
-/** The newest messages of a topic, live, and older ones on request. A message replaces the earlier one with its key, in its place. `pageSize` is at most 100. */
+/**
+ * The newest messages of a topic, live, and older ones on request. A message replaces the earlier one with its key, in its place. After every 500
+ * live messages, only the newest 500 stay, and `loadOlder` reads the others again. `pageSize` is at most 100.
+ */
 export function useMessages<Body = unknown>(
   topic: string,
   { pageSize = 50 }: { readonly pageSize?: number } = {},
 ): Messages<Body> {
-  const { client, outbox } = useProvided();
+  const { client, outbox, refused, dismiss } = useProvided();
   const follow = useCallback<Follow<WindowView<Body>>>(
     (show, signal) => new MessageWindow({ client, outbox, topic, pageSize }, show, signal).follow(),
     [client, outbox, topic, pageSize],
   );
   const { value = loading, error } = useLive(follow);
-  return { ...value, ...useWrites<Body>(topic), error };
+  const waiting = useMemo(
+    () => [...(refused.filter((write) => write.topic === topic) as WaitingMessage<Body>[]), ...value.waiting],
+    [refused, topic, value.waiting],
+  );
+  const isLoading = value.isLoading && error === undefined;
+  return { ...value, ...useWrites<Body>(topic), waiting, dismiss, isLoading, error };
 }
 
 function useWrites<Body>(topic: string): Writes<Body> {
@@ -57,7 +67,7 @@ function useWrites<Body>(topic: string): Writes<Body> {
       send: (body, options = {}) => write(randomKey(), body, options),
       edit: async ({ key, writtenAt }, body, options = {}) => {
         if (key === undefined) throw new TypeError('A message without a key cannot be edited.');
-        const headers = { ...options.headers, [writtenHeader]: writtenAt.toISOString() };
+        const headers = { ...options.headers, [editHeader]: writtenAt.toISOString() };
         await write(key, body, { ...options, headers });
       },
       remove: async ({ id, key, isWaiting }) => {

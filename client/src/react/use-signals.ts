@@ -1,12 +1,13 @@
-import { useCallback, useEffect, useRef } from 'react';
-import type { Signal } from '../connect.ts';
+import { useCallback, useEffect, useRef, useState } from 'react';
+import type { GrapevineError, Signal } from '../connect.ts';
 import { keepTrying } from './keep-trying.ts';
 import { useGrapevine } from './provider.ts';
 import { type Follow, useLive } from './use-live.ts';
 
 interface Signals<Body> {
-  /** Sends a signal. One that cannot be sent is dropped, because signals can always be lost. */
+  /** Sends a signal. During an outage it is dropped, because signals can always be lost. */
   readonly send: (body: Body) => void;
+  /** Why signals do not arrive, or why the last one was refused, for example for its size. */
   readonly error: Error | undefined;
 }
 
@@ -24,6 +25,15 @@ export function useSignals<Body = unknown>(topic: string, listener: (signal: Sig
       }, signal),
     [client, topic],
   );
-  const send = useCallback((body: Body) => void client.signal(topic, body).catch(() => undefined), [client, topic]);
-  return { send, error: useLive(follow).error };
+  const [refusal, setRefusal] = useState<{ readonly topic: string; readonly error: Error }>();
+  const send = useCallback(
+    (body: Body) =>
+      void client.signal(topic, body).then(
+        () => setRefusal(undefined),
+        (error: GrapevineError) => setRefusal(error.retryable ? undefined : { topic, error }),
+      ),
+    [client, topic],
+  );
+  const { error } = useLive(follow);
+  return { send, error: error ?? (refusal?.topic === topic ? refusal.error : undefined) };
 }

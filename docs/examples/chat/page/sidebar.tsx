@@ -1,5 +1,5 @@
 import { type User, userKey } from 'grapevine/client';
-import { useCount, useGrapevine, useTopicState } from 'grapevine/react';
+import { useGrapevine, useTopicState, useUnread } from 'grapevine/react';
 import { Online } from './online.tsx';
 import { Avatar, nameOf } from './person.tsx';
 import { Problem, useAction } from './problem.tsx';
@@ -8,7 +8,7 @@ import './sidebar.css';
 
 export function Sidebar({ user, page }: { user: User; page: string }) {
   const { session } = useGrapevine();
-  const { state: read } = useTopicState<string>(readTopic(user));
+  const { state: read, error: readError } = useTopicState<string>(readTopic(user));
   const { run, error } = useAction();
   return (
     <header className="sidebar">
@@ -17,7 +17,7 @@ export function Sidebar({ user, page }: { user: User; page: string }) {
         {roomsOf(user).map((room) => (
           <a key={room} href={`#${room}`} aria-current={room === page && 'page'}>
             # {room}
-            {read && room !== page && <Unread room={room} since={read.get(userKey(user.id, room))?.body} />}
+            {read && room !== page && <Unread room={room} user={user} since={read.get(userKey(user.id, room))?.body} />}
           </a>
         ))}
         <a href="#orders" aria-current={page === 'orders' && 'page'}>
@@ -32,13 +32,13 @@ export function Sidebar({ user, page }: { user: User; page: string }) {
           Sign out
         </button>
       </div>
-      <Problem error={error} />
+      <Problem error={error ?? readError} />
     </header>
   );
 }
 
-function Unread({ room, since }: { room: string; since: string | undefined }) {
-  const { count, exact } = useCount(roomTopic(room), since);
+function Unread({ room, user, since }: { room: string; user: User; since: string | undefined }) {
+  const { count, exact } = useUnread(roomTopic(room), { since, reader: user.id });
   if (count === 0) return null;
   return (
     <span className="badge">
