@@ -10,22 +10,10 @@ export function accountsPage(choices: readonly Choice[]): string {
       <strong>${sub}</strong> ${isBanned ? 'Banned' : `Rooms: ${rooms.join(', ')}`}
     </button>`,
   );
-  return page(
-    'Choose a demo account',
-    `<p>This sign-in provider is for development. It asks for no password.</p><form method="post">${buttons.join('')}</form>`,
-  );
-}
-
-/** `code` is one of OAuth's error codes. */
-export function errorPage(code: string): string {
-  return page('Signing in failed', `<p>${code}</p>`);
-}
-
-function page(title: string, body: string): string {
   return `<!doctype html>
 <html lang="en">
 <meta name="viewport" content="width=device-width, initial-scale=1">
-<title>${title}</title>
+<title>Choose a demo account</title>
 <style>
   body { font: 16px/1.5 system-ui, sans-serif; color: #241c33; background: #f6f4fa; margin: 0; }
   main { max-width: 24rem; margin: 12vh auto; padding: 1rem; }
@@ -36,5 +24,9 @@ function page(title: string, body: string): string {
   h1 { font-size: 1.5rem; }
   strong { text-transform: capitalize; }
 </style>
-<main><h1>${title}</h1>${body}</main>`;
+<main>
+  <h1>Choose a demo account</h1>
+  <p>This sign-in provider is for development. It asks for no password.</p>
+  <form method="post">${buttons.join('')}</form>
+</main>`;
 }

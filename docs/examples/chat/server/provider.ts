@@ -1,12 +1,15 @@
-/** An OpenID provider for development only: it asks for no password. In production, Keycloak, Auth0 or Entra ID takes its place. */
-import { generateKeyPairSync, randomBytes } from 'node:crypto';
+/**
+ * Stands in for an OpenID provider such as Keycloak, Auth0 or Entra ID, with only what the gateway calls. It is for development: anyone can choose
+ * any account, without a password.
+ */
+import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import { createServer, type IncomingMessage } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
-import OpenIdProvider from 'oidc-provider';
+import { exportJWK, generateKeyPair, SignJWT } from 'jose';
 import { accounts, issuerName } from './accounts.ts';
-import { accountsPage, errorPage } from './provider-pages.ts';
+import { accountsPage } from './accounts-page.ts';
 
 type IsBanned = (principal: string) => Promise<boolean>;
 
@@ -19,49 +22,59 @@ export interface Provider extends AsyncDisposable {
 }
 
 const clientId = 'chat';
-const day = 86_400;
 
 export async function startProvider(publicUrl: string): Promise<Provider> {
   const server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const clientSecret = randomBytes(32).toString('hex');
-  const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
+  const clientSecret = randomUUID();
+  const { privateKey, publicKey } = await generateKeyPair('RS256');
+  /** ID tokens by their code, until the gateway fetches them. */
+  const idTokens = new Map<string, string>();
   let isBanned: IsBanned = async () => false;
   const maySignIn = async (sub: string) => accounts.has(sub) && !(await isBanned(`${issuerName}:${sub}`));
 
-  const provider = new OpenIdProvider(url, {
-    clients: [{ client_id: clientId, client_secret: clientSecret, redirect_uris: [`${publicUrl}/auth/callback`] }],
-    jwks: { keys: [privateKey.export({ format: 'jwk' })] },
-    cookies: { keys: [clientSecret] },
-    claims: { openid: ['sub'], profile: ['role', 'rooms'] },
-    findAccount: async (_context, sub) =>
-      (await maySignIn(sub)) ? { accountId: sub, claims: () => ({ sub, ...accounts.get(sub) }) } : undefined,
-    // Asks for no consent.
-    loadExistingGrant: async ({ oidc }) => {
-      const grant = new oidc.provider.Grant({ clientId, accountId: oidc.session?.accountId });
-      grant.addOIDCScope('openid profile');
-      await grant.save();
-      return grant;
-    },
-    ttl: { AccessToken: day, Grant: day, IdToken: day, Interaction: day, Session: day },
-    features: { devInteractions: { enabled: false } },
-    renderError: (context, { error }) => {
-      context.body = errorPage(error);
-    },
-  });
-
-  async function chooseAccount(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const accountId = new URLSearchParams(await text(request)).get('account') ?? '';
-    if (await maySignIn(accountId)) return provider.interactionFinished(request, response, { login: { accountId } });
-    const choices = [...accounts].map(async ([sub, { rooms }]) => ({ sub, rooms, isBanned: !(await maySignIn(sub)) }));
-    response.setHeader('content-type', 'text/html; charset=utf-8').end(accountsPage(await Promise.all(choices)));
+  /** Shows the accounts, and sends the browser back to the gateway when its user has chosen one. */
+  async function authorize(query: URLSearchParams, account: string): Promise<Response> {
+    if (!(await maySignIn(account))) {
+      const choices = [...accounts].map(async ([sub, { rooms }]) => ({
+        sub,
+        rooms,
+        isBanned: !(await maySignIn(sub)),
+      }));
+      const headers = { 'content-type': 'text/html; charset=utf-8' };
+      return new Response(accountsPage(await Promise.all(choices)), { headers });
+    }
+    const claims = { iss: url, aud: clientId, sub: account, nonce: query.get('nonce'), ...accounts.get(account) };
+    const idToken = new SignJWT(claims).setProtectedHeader({ alg: 'RS256' }).setIssuedAt().setExpirationTime('1 day');
+    const code = randomUUID();
+    idTokens.set(code, await idToken.sign(privateKey));
+    const result = new URLSearchParams({ code, state: query.get('state') ?? '' });
+    return Response.redirect(`${publicUrl}/auth/callback?${result}`, 303);
   }
 
-  const handle = provider.callback();
-  server.on('request', (request, response) => {
-    if (!request.url?.startsWith('/interaction/')) return void handle(request, response);
-    chooseAccount(request, response).catch(() => response.writeHead(400).end('Please begin again in the chat.'));
+  function redeem(form: URLSearchParams): Response {
+    const code = form.get('code') ?? '';
+    const idToken = form.get('client_secret') === clientSecret ? idTokens.get(code) : undefined;
+    idTokens.delete(code);
+    if (idToken === undefined) return Response.json({ error: 'invalid_grant' }, { status: 400 });
+    return Response.json({ id_token: idToken, access_token: 'unused', token_type: 'Bearer' });
+  }
+
+  async function route(request: IncomingMessage): Promise<Response> {
+    const { pathname, searchParams } = new URL(request.url ?? '/', url);
+    const form = new URLSearchParams(await text(request));
+    if (pathname === '/authorize') return authorize(searchParams, form.get('account') ?? '');
+    if (pathname === '/token') return redeem(form);
+    if (pathname === '/keys') return Response.json({ keys: [await exportJWK(publicKey)] });
+    if (pathname !== '/.well-known/openid-configuration') return new Response(null, { status: 404 });
+    const endpoints = { authorization_endpoint: `${url}/authorize`, token_endpoint: `${url}/token` };
+    return Response.json({ issuer: url, ...endpoints, jwks_uri: `${url}/keys` });
+  }
+
+  server.on('request', async (request, response) => {
+    const result = await route(request).catch((error: Error) => new Response(error.message, { status: 500 }));
+    response.writeHead(result.status, Object.fromEntries(result.headers)).end(await result.text());
   });
   return {
     url,
