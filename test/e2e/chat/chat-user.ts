@@ -85,6 +85,11 @@ export class ChatUser {
     await this.page.keyboard.press('Enter');
   }
 
+  async delete(text: string): Promise<void> {
+    this.page.once('dialog', (dialog) => void dialog.accept());
+    await this.entry(text).getByRole('button', { name: 'Delete' }).click();
+  }
+
   /** Types until `reader` shows `notice`: a single signal can be lost. */
   async typeUntil(reader: ChatUser, notice: string): Promise<void> {
     let length = 0;

@@ -15,6 +15,7 @@ import { ChatUser } from './chat-user.ts';
 
 const resources = new AsyncDisposableStack();
 let app: ChildProcess;
+let warnings = '';
 let url: string;
 let designer: ChatUser;
 let moderator: ChatUser;
@@ -26,14 +27,17 @@ before(async () => {
   url = `http://localhost:${port}`;
   const env = { ...process.env, PORT: `${port}`, NODE_TEST_CONTEXT: undefined };
   const main = join(root, 'docs/examples/chat/server/main.ts');
-  app = spawn(process.execPath, [main], { env, stdio: ['ignore', 'pipe', 'inherit'] });
+  app = spawn(process.execPath, [main], { env, stdio: ['ignore', 'pipe', 'pipe'] });
+  app.stderr.on('data', (text) => {
+    warnings += text;
+  });
   resources.defer(() => void app.kill());
   let isReady = false;
   for await (const line of createInterface(app.stdout)) {
     isReady = line.includes(url);
     if (isReady) break;
   }
-  assert.ok(isReady, 'the application prints its address');
+  assert.ok(isReady, `the application prints its address\n${warnings}`);
   const browser = resources.adopt(await startBrowser(), (one) => one.close());
   designer = await ChatUser.open(browser, url, { width: 390, height: 720 });
   moderator = await ChatUser.open(browser, url, { width: 960, height: 600 });
@@ -43,6 +47,9 @@ after(() => resources.disposeAsync());
 test('users sign in, and see each other online', async () => {
   await designer.shows('An example application');
   await designer.picture('welcome-narrow');
+  await moderator.shows('An example application');
+  await moderator.picture('welcome-wide');
+  assert.equal(warnings, '');
   await designer.signIn('designer');
   await moderator.signIn('moderator');
   await designer.online('Moderator').waitFor();
@@ -58,9 +65,23 @@ test('one user sees the other type, write, edit and delete', async () => {
 
   await moderator.edit('Good mornign', 'Good morning! Is the new logo ready?');
   await designer.lists(['Good morning! Is the new logo ready?', 'Wrong room']);
-  await moderator.entry('Wrong room').getByRole('button', { name: 'Delete' }).click();
+  await moderator.delete('Wrong room');
   await designer.lists(['Good morning! Is the new logo ready?']);
   await moderator.until(async () => !(await moderator.read('rooms/general')).includes('Wrong room'));
+});
+
+test('the keyboard keeps its place when an edit ends', async () => {
+  const { keyboard } = moderator.page;
+  const hasFocus = (text) =>
+    moderator.until(async () => (await moderator.page.locator(':focus').textContent()) === text);
+  await moderator.entry('Good morning').getByRole('button', { name: 'Edit' }).press('Enter');
+  await moderator.page.getByLabel('New text').fill('Never mind');
+  await keyboard.press('Escape');
+  await hasFocus('Edit');
+  await keyboard.press('Enter');
+  await moderator.page.getByLabel('New text').press('Enter');
+  await hasFocus('Edit');
+  await moderator.lists(['Good morning! Is the new logo ready?']);
 });
 
 test('a small picture arrives, and a large one is refused', async () => {
@@ -98,10 +119,14 @@ test('what is written offline is shown at once, and sent once when the connectio
     .waitFor({ state: 'detached' });
 });
 
-test('rooms count their unread messages', async () => {
+test('rooms count their unread messages, without edits and deleted ones', async () => {
   await designer.visit('# design');
   await designer.write('Purple or green?');
-  await designer.write('Both!');
+  await designer.write('Oops');
+  await designer.write('Boht!');
+  await moderator.link('# design 3 unread').waitFor();
+  await designer.edit('Boht!', 'Both!');
+  await designer.delete('Oops');
   await moderator.link('# design 2 unread').waitFor();
   await designer.visit('# general');
   await designer.entry('on the train').waitFor();
@@ -130,6 +155,12 @@ test('a waiting message survives a reload, and a refused one shows why', async (
   const file = { name: 'x'.repeat(2_000), mimeType: 'image/png', buffer: await designer.drawLogo() };
   await designer.page.getByLabel('Picture').setInputFiles(file);
   await designer.entry('Not sent').getByRole('alert').waitFor();
+  await designer.visit('# general');
+  await designer.visit('# design');
+  await designer.entry('Not sent').waitFor();
+  await designer.picture('refused-narrow');
+  await designer.page.getByRole('button', { name: 'Dismiss' }).click();
+  await designer.entry('Not sent').waitFor({ state: 'detached' });
 });
 
 test('an erased message disappears', async () => {
@@ -153,6 +184,8 @@ test('scrolling up loads older messages, with their edits in place', async () =>
     return moderator.page.getByText('the beginning of the room').isVisible();
   });
   await moderator.lists(['First', ...notes]);
+  await moderator.write('Back at the bottom');
+  await moderator.until(() => moderator.page.getByRole('log').evaluate((log) => log.scrollTop === 0));
 });
 
 test('a private room is closed to others', async () => {
@@ -185,6 +218,17 @@ test('an order reports its progress and its result, also after a reload', async 
   await designer.shows('1 × Green tea');
   assert.equal(await designer.page.getByText('× Coffee beans').count(), 0);
   await designer.picture('orders-narrow');
+});
+
+test('an order is listed although its page never learns that it was placed', async () => {
+  const { promise: isStored, resolve } = Promise.withResolvers();
+  await designer.page.route('**/mobile/v1/**', async (route) => resolve(await route.fetch()));
+  await designer.page.getByLabel('Product').selectOption('Grape juice');
+  await designer.page.getByRole('button', { name: 'Place order' }).click();
+  await isStored;
+  await designer.page.reload();
+  await designer.page.unrouteAll({ behavior: 'ignoreErrors' });
+  await designer.page.getByRole('listitem').filter({ hasText: 'Grape juice' }).getByText('Shipped as').waitFor();
 });
 
 test('a banned user is signed out, and cannot sign in again', async () => {

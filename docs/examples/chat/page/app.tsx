@@ -10,7 +10,7 @@ import { Welcome } from './welcome.tsx';
 export function App() {
   const { user, isLoading } = useUser();
   if (isLoading) return null;
-  return user === undefined ? <Welcome /> : <Workspace user={user} />;
+  return user === undefined ? <Welcome /> : <Workspace key={user.id} user={user} />;
 }
 
 function Workspace({ user }: { user: User }) {

@@ -7,7 +7,7 @@ import { teamTopic } from './topics.ts';
 /** Who is online. Moderators can ban them. */
 export function Online({ user }: { user: User }) {
   const grapevine = useGrapevine();
-  const { members } = usePresence(teamTopic, {});
+  const { members, error: presenceError } = usePresence(teamTopic, {});
   const { run, error } = useAction();
   // Each tab is a member.
   const people = [...new Set(members.map(({ author }) => author))].sort();
@@ -32,7 +32,7 @@ export function Online({ user }: { user: User }) {
           </li>
         ))}
       </ul>
-      <Problem error={error} />
+      <Problem error={error ?? presenceError} />
     </section>
   );
 }

@@ -1,12 +1,12 @@
-import { useState } from 'react';
+import { useCallback, useState } from 'react';
 
 /** Runs what a user has asked for, and keeps its error. */
 export function useAction() {
   const [error, setError] = useState<Error>();
-  const run = (action: Promise<unknown>): void => {
+  const run = useCallback((action: Promise<unknown>): void => {
     setError(undefined);
     action.catch(setError);
-  };
+  }, []);
   return { run, error };
 }
 

@@ -9,8 +9,6 @@ export const roomTopic = (room: string) => `rooms/${topicSegment(room)}`;
 /** For each room, how far the user has read. */
 export const readTopic = (user: User) => `users/${topicSegment(user.id)}/read`;
 
-export const ordersTopic = (user: User) => `users/${topicSegment(user.id)}/orders`;
-
 /** The rooms of a user, according to the sign-in provider. */
 export function roomsOf({ claims }: User): readonly string[] {
   return Array.isArray(claims['rooms']) ? claims['rooms'] : [];

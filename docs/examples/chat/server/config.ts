@@ -10,7 +10,7 @@ const claims = {
     'messages:read:rooms/{rooms}',
     'messages:post:rooms/{rooms}',
     'messages:read:users/{sub}/*',
-    'messages:post:users/{sub}/*',
+    'messages:post:users/{sub}/read',
     'messages:read:team',
     'messages:post:team',
     'messages:post:orders',

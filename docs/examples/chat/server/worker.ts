@@ -1,12 +1,35 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Grapevine, type Job, JobRejected } from 'grapevine/client';
-import { maxQuantity, type Order, type OrderProgress, orderQueue, products, type Receipt } from '../order.ts';
+import {
+  maxQuantity,
+  type Order,
+  type OrderProgress,
+  orderQueue,
+  ordersTopic,
+  type PlacedOrder,
+  products,
+  type Receipt,
+} from '../order.ts';
 
 const steps = ['Checking the stock', 'Packing', 'Printing the label'];
 
-/** Ships orders until the client is closed. Any number of processes can do this at the same time. */
-export function workOnOrders(grapevine: Grapevine): Promise<void> {
-  return grapevine.queue(orderQueue).work(ship, { concurrency: 10 });
+/** Lists and ships orders until the client is closed. Any number of processes can do this at the same time. */
+export async function workOnOrders(grapevine: Grapevine): Promise<void> {
+  // A second group gets every order too, so users see theirs while it still waits to be shipped.
+  const lists = grapevine.queue('order-lists');
+  await lists.define({ topics: [orderQueue] });
+  await Promise.all([
+    lists.work((job) => addToList(grapevine, job)),
+    grapevine.queue(orderQueue).work(ship, { concurrency: 10 }),
+  ]);
+}
+
+/** With the id of the job, its author can follow it after a reload, and on other devices. */
+async function addToList(grapevine: Grapevine, { id, author, body }: Job): Promise<void> {
+  if (!isOrder(body)) return;
+  const order: PlacedOrder = { product: body.product, quantity: body.quantity, jobId: id };
+  // A job can run twice.
+  await grapevine.publish(ordersTopic(author), order, { key: id, idempotencyKey: id });
 }
 
 async function ship(job: Job): Promise<Receipt> {

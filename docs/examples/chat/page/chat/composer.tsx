@@ -1,23 +1,32 @@
+import type { User } from 'grapevine/client';
 import type { Messages } from 'grapevine/react';
 import type { ChangeEvent } from 'react';
 import { Problem, useAction } from '../problem.tsx';
 import { pictureTypes } from './content.tsx';
+import { useTyping } from './use-typing.ts';
 
 /** What fits into a message in base64. */
 const maxPictureBytes = 192 * 1024;
 
-interface Props {
-  send: Messages['send'];
-  onTyping: (isTyping: boolean) => void;
+/** Saves keyboard users the way through all messages. On a phone, the keyboard would cover them. */
+function focusUnlessTouch(input: HTMLInputElement | null): void {
+  if (!matchMedia('(pointer: coarse)').matches) input?.focus();
 }
 
-export function Composer({ send, onTyping }: Props) {
+interface Props {
+  topic: string;
+  user: User;
+  send: Messages['send'];
+}
+
+export function Composer({ topic, user, send }: Props) {
+  const { typists, announce } = useTyping(topic, user);
   const { run, error } = useAction();
 
   function sendText(form: FormData) {
     const text = String(form.get('text')).trim();
     if (text !== '') run(send(text));
-    onTyping(false);
+    announce(false);
   }
 
   async function sendPicture(file: File) {
@@ -33,6 +42,9 @@ export function Composer({ send, onTyping }: Props) {
   return (
     <>
       <Problem error={error} />
+      <p className="typing" role="status">
+        {typists.length > 0 && `${typists.join(' and ')} ${typists.length === 1 ? 'is' : 'are'} typing…`}
+      </p>
       <form className="composer" action={sendText}>
         <label className="button">
           Picture
@@ -43,7 +55,8 @@ export function Composer({ send, onTyping }: Props) {
           aria-label="Your message"
           placeholder="Message"
           autoComplete="off"
-          onChange={({ target }) => onTyping(target.value !== '')}
+          ref={focusUnlessTouch}
+          onChange={({ target }) => announce(target.value !== '')}
         />
         <button type="submit" className="primary">
           Send

@@ -15,7 +15,14 @@ export function Editor({ text, onSave, onEnd }: Props) {
 
   return (
     <form className="editor" action={save}>
-      <input name="text" aria-label="New text" defaultValue={text} ref={focus} autoComplete="off" />
+      <input
+        name="text"
+        aria-label="New text"
+        defaultValue={text}
+        ref={focus}
+        autoComplete="off"
+        onKeyDown={({ key }) => key === 'Escape' && onEnd()}
+      />
       <button type="submit">Save</button>
       <button type="button" onClick={onEnd}>
         Cancel

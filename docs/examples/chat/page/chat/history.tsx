@@ -1,10 +1,15 @@
 import type { Messages } from 'grapevine/react';
-import { type ReactNode, useEffect, useRef } from 'react';
+import { type ReactNode, type Ref, useEffect, useRef } from 'react';
 
-type Props = Pick<Messages, 'isLoading' | 'hasOlder' | 'loadOlder'> & { children: ReactNode };
+interface Props {
+  chat: Pick<Messages, 'isLoading' | 'hasOlder' | 'loadOlder' | 'error'>;
+  /** The element that scrolls. Its bottom is at `scrollTop` 0. */
+  ref: Ref<HTMLDivElement>;
+  children: ReactNode;
+}
 
 /** A list that loads older messages when its top comes into view. Its style keeps it scrolled to the bottom. */
-export function History({ isLoading, hasOlder, loadOlder, children }: Props) {
+export function History({ chat: { isLoading, hasOlder, loadOlder, error }, ref, children }: Props) {
   const top = useRef<HTMLParagraphElement>(null);
   // After every render, because the top can still be in view when a page has been added.
   useEffect(() => {
@@ -15,9 +20,9 @@ export function History({ isLoading, hasOlder, loadOlder, children }: Props) {
   });
   return (
     // biome-ignore lint/a11y/noNoninteractiveTabindex: keyboards can scroll only what has the focus.
-    <div className="history" role="log" aria-label="Messages" tabIndex={0}>
+    <div className="history" role="log" aria-label="Messages" tabIndex={0} ref={ref}>
       <ol>{children}</ol>
-      <p ref={top}>{isLoading || hasOlder ? 'Loading…' : 'This is the beginning of the room.'}</p>
+      {!error && <p ref={top}>{isLoading || hasOlder ? 'Loading…' : 'This is the beginning of the room.'}</p>}
     </div>
   );
 }

@@ -1,11 +1,7 @@
 import type { JobStatus } from 'grapevine/client';
 import { useJob } from 'grapevine/react';
-import { type Order, type OrderProgress, orderQueue, type Receipt } from '../../order.ts';
+import { type OrderProgress, orderQueue, type PlacedOrder, type Receipt } from '../../order.ts';
 import { Problem } from '../problem.tsx';
-
-export interface PlacedOrder extends Order {
-  readonly jobId: string;
-}
 
 export function OrderCard({ order }: { order: PlacedOrder }) {
   const { status, error } = useJob<Receipt, OrderProgress>(orderQueue, order.jobId);

@@ -1,28 +1,31 @@
 import type { User } from 'grapevine/client';
 import { useGrapevine, useMessages } from 'grapevine/react';
-import { maxQuantity, type Order, orderQueue, products } from '../../order.ts';
-import { Problem, useAction } from '../problem.tsx';
-import { ordersTopic } from '../topics.ts';
-import { OrderCard, type PlacedOrder } from './order-card.tsx';
+import { useActionState } from 'react';
+import { maxQuantity, type Order, orderQueue, ordersTopic, type PlacedOrder, products } from '../../order.ts';
+import { Problem } from '../problem.tsx';
+import { OrderCard } from './order-card.tsx';
 import './orders.css';
 
 export function Orders({ user }: { user: User }) {
   const grapevine = useGrapevine();
-  const orders = useMessages<PlacedOrder>(ordersTopic(user), { pageSize: 10 });
-  const { run, error } = useAction();
-
-  async function place(form: FormData) {
+  const orders = useMessages<PlacedOrder>(ordersTopic(user.id), { pageSize: 10 });
+  // One write places the order. The worker adds it to the list, also if this page is closed at once.
+  const [error, place, isPlacing] = useActionState<Error | undefined, FormData>(async (_error, form) => {
     const order = { product: form.get('product'), quantity: Number(form.get('quantity')) } as Order;
-    const job = await grapevine.queue(orderQueue).add(order);
-    // With the id of the job, the user can follow it after a reload, and on other devices.
-    await orders.send({ ...order, jobId: job.id });
-  }
+    try {
+      await grapevine.queue(orderQueue).add(order);
+      return undefined;
+    } catch (error) {
+      return error as Error;
+    }
+  }, undefined);
 
   return (
     <>
+      <title>Orders · Team chat</title>
       <h1>Orders</h1>
       <div className="orders">
-        <form action={(form) => run(place(form))}>
+        <form action={place} onSubmit={(event) => isPlacing && event.preventDefault()}>
           <label>
             Product
             <select name="product">
@@ -35,14 +38,14 @@ export function Orders({ user }: { user: User }) {
             Quantity
             <input name="quantity" type="number" min={1} max={maxQuantity} defaultValue={1} required />
           </label>
-          <button type="submit" className="primary">
-            Place order
+          <button type="submit" className="primary" aria-disabled={isPlacing}>
+            {isPlacing ? 'Placing…' : 'Place order'}
           </button>
         </form>
         <Problem error={error ?? orders.error} />
         <ul aria-label="Your orders">
-          {orders.messages.toReversed().map(({ id, body }) => (
-            <OrderCard key={id} order={body} />
+          {orders.messages.toReversed().map(({ body }) => (
+            <OrderCard key={body.jobId} order={body} />
           ))}
         </ul>
         {orders.hasOlder && (
