@@ -72,8 +72,8 @@ function useWrites<Body>(topic: string): Writes<Body> {
       },
       remove: async ({ id, key, isWaiting }) => {
         if (isWaiting) throw new Error('An edit of this message waits in the outbox, and would bring it back.');
-        if (key !== undefined) await client.publish(topic, '', { key });
-        await client.erase(id);
+        // Together, so that a page that closes when the message disappears does not leave its text stored.
+        await Promise.all([key !== undefined && client.publish(topic, '', { key }), client.erase(id)]);
       },
     };
   }, [client, outbox, topic]);

@@ -76,6 +76,7 @@ test('the keyboard keeps its place when an edit ends', async () => {
     moderator.until(async () => (await moderator.page.locator(':focus').textContent()) === text);
   await moderator.entry('Good morning').getByRole('button', { name: 'Edit' }).press('Enter');
   await moderator.page.getByLabel('New text').fill('Never mind');
+  await moderator.picture('editing-wide');
   await keyboard.press('Escape');
   await hasFocus('Edit');
   await keyboard.press('Enter');
@@ -247,6 +248,9 @@ test('a banned user is signed out, and cannot sign in again', async () => {
 test('users sign out, no page has reported an error, and Ctrl-C stops everything', async () => {
   await moderator.page.getByRole('button', { name: 'Sign out' }).click();
   await moderator.shows('Your session has ended');
+  await moderator.page.getByRole('button', { name: 'Sign in' }).click();
+  await moderator.shows('Choose a demo account');
+  await moderator.picture('accounts-wide');
   const errors = [...designer.errors, ...moderator.errors];
   assert.deepEqual(
     errors.filter((error) => !error.includes('rooms/design was refused')),
