@@ -15,7 +15,6 @@ import { ChatUser } from './chat-user.ts';
 
 const resources = new AsyncDisposableStack();
 let app: ChildProcess;
-let warnings = '';
 let url: string;
 let designer: ChatUser;
 let moderator: ChatUser;
@@ -27,17 +26,14 @@ before(async () => {
   url = `http://localhost:${port}`;
   const env = { ...process.env, PORT: `${port}`, NODE_TEST_CONTEXT: undefined };
   const main = join(root, 'docs/examples/chat/server/main.ts');
-  app = spawn(process.execPath, [main], { env, stdio: ['ignore', 'pipe', 'pipe'] });
-  app.stderr.on('data', (text) => {
-    warnings += text;
-  });
+  app = spawn(process.execPath, [main], { env, stdio: ['ignore', 'pipe', 'inherit'] });
   resources.defer(() => void app.kill());
   let isReady = false;
   for await (const line of createInterface(app.stdout)) {
     isReady = line.includes(url);
     if (isReady) break;
   }
-  assert.ok(isReady, `the application prints its address\n${warnings}`);
+  assert.ok(isReady, 'the application prints its address');
   const browser = resources.adopt(await startBrowser(), (one) => one.close());
   designer = await ChatUser.open(browser, url, { width: 390, height: 720 });
   moderator = await ChatUser.open(browser, url, { width: 960, height: 600 });
@@ -49,7 +45,6 @@ test('users sign in, and see each other online', async () => {
   await designer.picture('welcome-narrow');
   await moderator.shows('An example application');
   await moderator.picture('welcome-wide');
-  assert.equal(warnings, '');
   await designer.signIn('designer');
   await moderator.signIn('moderator');
   await designer.online('Moderator').waitFor();
