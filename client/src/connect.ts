@@ -184,7 +184,7 @@ export class Grapevine {
 
   /**
    * Publishes up to 100 messages in one request. They keep their order. One that is refused does not affect the others: its result has the error.
-   * Retries safely.
+   * Only `QUEUE_FULL` also applies to the later ones of its topic. Retries safely.
    */
   async publishAll(
     messages: readonly Publication[],
