@@ -13,13 +13,18 @@ export function requireGroupAccess(identity: Identity, group: string, topics: re
       `This caller may not work on the group ${group}: it needs queues:work:${group}.`,
     );
   }
-  if (mayReadAll(identity, topics)) return;
-  throw new GrapevineError('FORBIDDEN', `This caller may not read all topics of the group ${group}.`);
+  requireTopics(identity, group, topics);
 }
 
 /** Like `requireGroupAccess`, for requests that change nothing. */
 export function requireInspection(identity: Identity, group: string, topics: readonly string[]): void {
-  if (!mayInspect(identity, group, topics)) requireGroupAccess(identity, group, topics);
+  if (identity.scopes.includes('cluster:inspect')) requireTopics(identity, group, topics);
+  else requireGroupAccess(identity, group, topics);
+}
+
+function requireTopics(identity: Identity, group: string, topics: readonly string[]): void {
+  if (mayReadAll(identity, topics)) return;
+  throw new GrapevineError('FORBIDDEN', `This caller may not read all topics of the group ${group}.`);
 }
 
 export function mayInspect(identity: Identity, group: string, topics: readonly string[]): boolean {
