@@ -7,5 +7,5 @@ import { SignIn } from './sign-in.tsx';
 export function Console() {
   const [given, setGiven] = useState(token);
   useEffect(() => onSession(() => setGiven(token())), []);
-  return given === null ? <SignIn /> : <Shell />;
+  return given === null ? <SignIn /> : <Shell key={given} />;
 }

@@ -8,11 +8,11 @@ test('numbers have three digits and a unit', () => {
   assert.deepEqual([4.2, 1_500].map(milliseconds), ['4.20 ms', '1.50 s']);
 });
 
-test('durations have two units', () => {
+test('durations have at most two units', () => {
   const minute = 60_000;
   assert.deepEqual([9_000, 2 * minute, 61 * minute, 26 * 60 * minute].map(duration), [
     '9 s',
-    '2 min 0 s',
+    '2 min',
     '1 h 1 min',
     '1 d 2 h',
   ]);

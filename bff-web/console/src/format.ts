@@ -31,14 +31,20 @@ export function percent(value: number): string {
   return `${brief(value * 100)} %`;
 }
 
-/** Returns a duration in two units, such as `4 h 12 min`. */
+/** Returns a duration in its two largest units, such as `4 h 12 min`, or `4 h` if the second is zero. */
 export function duration(ms: number): string {
   const seconds = Math.max(0, Math.floor(ms / 1_000));
   const minutes = Math.floor(seconds / 60);
   const hours = Math.floor(minutes / 60);
   if (minutes === 0) return `${seconds} s`;
-  if (hours === 0) return `${minutes} min ${seconds % 60} s`;
-  return hours < 24 ? `${hours} h ${minutes % 60} min` : `${Math.floor(hours / 24)} d ${hours % 24} h`;
+  const rest = (value: number, unit: string): string => (value === 0 ? '' : ` ${value} ${unit}`);
+  if (hours === 0) return `${minutes} min${rest(seconds % 60, 's')}`;
+  return hours < 24 ? `${hours} h${rest(minutes % 60, 'min')}` : `${Math.floor(hours / 24)} d${rest(hours % 24, 'h')}`;
+}
+
+/** Returns the time since a moment in ISO 8601. */
+export function age(moment: string): string {
+  return duration(Date.now() - Date.parse(moment));
 }
 
 export function time(moment: number | string): string {

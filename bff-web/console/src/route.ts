@@ -30,11 +30,14 @@ export const links = {
 };
 
 export function routeOf(hash: string): Route {
-  const [kind = '', first, second] = hash.replace(/^#\/?/, '').split('/').map(decoded);
+  const [kind = '', ...parts] = hash.replace(/^#\/?/, '').split('/').map(decoded);
+  const [first, second] = parts;
+  // The slashes of a name that was typed are not encoded.
+  const name = parts.join('/');
   if (kind === 'nodes' && first !== undefined) return { page: 'node', name: first };
-  if (kind === 'topics') return first === undefined ? { page: 'topics' } : { page: 'topic', name: first };
+  if (kind === 'topics') return name === '' ? { page: 'topics' } : { page: 'topic', name };
   if (kind === 'messages' && first !== undefined) return { page: 'message', id: first };
-  if (kind === 'queues') return first === undefined ? { page: 'queues' } : { page: 'queue', name: first };
+  if (kind === 'queues') return name === '' ? { page: 'queues' } : { page: 'queue', name };
   if (kind === 'jobs' && first !== undefined && second !== undefined) return { page: 'job', group: first, id: second };
   if (kind === 'schemas') return { page: 'schemas' };
   if (kind === 'revocations') return { page: 'revocations' };

@@ -3,6 +3,7 @@ import { Scopes, useOwnScopes } from './api/permissions.ts';
 import { signOut } from './api/session.ts';
 import { useCluster } from './api/use-cluster.ts';
 import { useFigures } from './api/use-figures.ts';
+import { printable, shortId } from './format.ts';
 import { ComparePage } from './pages/compare-page.tsx';
 import { JobPage } from './pages/job-page.tsx';
 import { MessagePage } from './pages/message-page.tsx';
@@ -45,6 +46,9 @@ export function Shell() {
     }
     first.current = false;
   }, [shown]);
+  useEffect(() => {
+    document.title = `${titleOf(route)} · Grapevine console`;
+  }, [shown]);
   return (
     <>
       <header class="bar">
@@ -74,6 +78,13 @@ export function Shell() {
       </main>
     </>
   );
+}
+
+/** Tells tabs and entries of the history apart. */
+function titleOf(route: Route): string {
+  if ('name' in route) return printable(route.name);
+  if ('id' in route) return `${route.page === 'job' ? 'Job' : 'Message'} ${printable(shortId(route.id))}`;
+  return tabs.find(({ pages }) => pages.includes(route.page))?.name ?? '';
 }
 
 interface PageProps {

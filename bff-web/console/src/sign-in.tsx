@@ -15,8 +15,8 @@ export function SignIn() {
       <form class="card" onSubmit={submit}>
         <h1>Grapevine console</h1>
         <p>
-          To sign in, open the link that <code>npm start</code> prints. For a token that can open every page and change
-          nothing, run <code>grapevine token --scope 'cluster:read cluster:inspect messages:read'</code>.
+          To sign in, open the link that the cluster prints when it starts. For a token that can open every page and
+          change nothing, run <code>grapevine token --scope 'cluster:read cluster:inspect messages:read'</code>.
         </p>
         {why !== undefined && (
           <p class="problem" role="alert">
@@ -25,7 +25,9 @@ export function SignIn() {
         )}
         <label for="token">Operator’s token</label>
         <input ref={input} id="token" type="password" autoComplete="off" spellcheck={false} required />
-        <p class="note">The token needs the scope cluster:read. It is deleted when this tab closes.</p>
+        <p class="note">
+          It needs cluster:read, with cluster:inspect or messages:read. It is deleted when this tab closes.
+        </p>
         <button type="submit" class="primary">
           Show the cluster
         </button>

@@ -70,6 +70,7 @@ test('seven tabs of one browser are all live, and show a message as it comes', a
     tab.page.setDefaultTimeout(120_000);
     await tab.untilVerdict('equal', 'All replicas agree');
     await tab.go('#/topics/tabs');
+    await tab.page.getByRole('button', { name: 'Publish a test message…' }).click();
     await tab.page.getByText('Watched on 3 of 3 nodes').waitFor();
     tabs.push(tab);
   }

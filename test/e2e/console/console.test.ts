@@ -68,7 +68,7 @@ test('a cluster whose nodes agree is green, with the time since when', async () 
 test('an invalid token opens the sign-in form with the reason', async () => {
   const stranger = await ConsolePage.open(browser, cluster, 'nonsense');
   await stranger.page.locator('.problem').waitFor();
-  await stranger.picture('sign-in');
+  await stranger.pictures('sign-in');
   await stranger.page.getByLabel('Operator’s token').fill(cluster.tokens.operator);
   await stranger.page.getByRole('button', { name: 'Show the cluster' }).click();
   await stranger.untilVerdict('equal', 'All replicas agree');
@@ -79,10 +79,11 @@ test('a permanent error is shown once, without retries', async () => {
   const wrong = await ConsolePage.open(browser, cluster);
   await wrong.go('#/topics/a%20b');
   const refusal = wrong.page.locator('.problem', { hasText: 'Expected 1 to 200 characters' });
-  await refusal.first().waitFor();
+  await refusal.waitFor();
   await wrong.picture('refused');
   const stranger = await ConsolePage.open(browser, cluster, cluster.tokens.mobile);
   await stranger.page.locator('.connection[data-connection="refused"]', { hasText: 'cluster:read' }).waitFor();
+  await stranger.page.getByRole('heading', { name: 'This token cannot show the cluster' }).waitFor();
   await stranger.picture('forbidden');
   await wrong.page.close();
   await stranger.page.close();
@@ -90,6 +91,7 @@ test('a permanent error is shown once, without retries', async () => {
 
 test('a test message is seen to arrive at every node, and what strangers write stays text', async () => {
   await screen.go('#/topics/console');
+  await screen.page.getByRole('button', { name: 'Publish a test message…' }).click();
   await screen.page.getByText('Watched on 3 of 3 nodes').waitFor();
   for (const body of hostile) {
     await screen.page.getByLabel('Test message').fill(body);
@@ -167,7 +169,7 @@ test('a queue shows why each message waits, and operators pause it and redrive d
   await screen.page.getByText('the next worker').waitFor();
   await screen.page.getByText('no ⟨U+202E⟩printer').waitFor();
   await screen.page.getByText('header size = small').waitFor();
-  await screen.page.getByText('100 in 1 min 0 s').waitFor();
+  await screen.page.getByText('100 in 1 min').waitFor();
   await screen.page.getByText('3 of 500').waitFor();
   await screen.page.locator('tr', { hasText: 'the next worker' }).getByText('open', { exact: true }).waitFor();
   await screen.pictures('queue');
@@ -178,7 +180,7 @@ test('a queue shows why each message waits, and operators pause it and redrive d
   // With the keyboard: the dialog takes the focus, and gives it back.
   await screen.page.getByRole('button', { name: 'Pause…' }).press('Enter');
   const dialog = screen.page.getByRole('dialog');
-  await dialog.getByText('Its messages wait').waitFor();
+  await dialog.getByText('Its jobs wait').waitFor();
   await screen.picture('queue-pause');
   await dialog.getByRole('button', { name: 'Pause' }).press('Enter');
   await screen.page.locator('button:focus', { hasText: 'Resume…' }).waitFor();
@@ -197,8 +199,8 @@ test('a queue shows why each message waits, and operators pause it and redrive d
   }
   await screen.page.getByRole('button', { name: 'Redrive all…' }).press('Enter');
   await dialog.getByRole('button', { name: 'Redrive all' }).press('Enter');
-  await screen.page.locator('.outcome:focus', { hasText: 'Redrove 1 message.' }).waitFor();
-  await screen.page.getByText('No message has failed for good.').waitFor();
+  await screen.page.locator('.outcome:focus', { hasText: 'Redrove 1 dead letter.' }).waitFor();
+  await screen.page.getByText('No job has failed for good.').waitFor();
   await screen.picture('queue-paused');
   stop.abort();
   finish.resolve();
@@ -297,7 +299,13 @@ test('a token that may only look opens every page without errors and actions, an
     ['#/topics/reports', undefined, page.getByText('Smarch')],
     [`#/messages/${done}`, undefined, page.getByText('Proven in this browser'), page.getByText('May', { exact: true })],
     ['#/queues', undefined, row('reports', 'active'), cell('reports', 'In flight', /^1$/)],
-    ['#/queues/reports', undefined, row('June', 'its worker'), row('Smarch', 'no such month')],
+    [
+      '#/queues/reports',
+      undefined,
+      row('June', 'its worker'),
+      row('Smarch', 'no such month'),
+      cell('operator', 'Last seen', /now|ago/),
+    ],
     [`#/jobs/mails/${waiting}`, undefined, page.getByText('the next worker'), page.getByText('Dear Ada')],
     [`#/jobs/reports/${running}`, 'job-running', page.getByText('{"page":7}')],
     [`#/jobs/reports/${done}`, undefined, page.getByText('{"pages":12}')],

@@ -23,7 +23,11 @@ export const topicsQuery = `query Topics($pattern: String, $after: String) { top
 } }`;
 
 export const pageSchema = z.object({
-  messages: z.object({ edges: z.array(z.object({ node: messageSchema })), pageInfo: backwardSchema }),
+  messages: z.object({
+    edges: z.array(z.object({ node: messageSchema })),
+    pageInfo: backwardSchema,
+    consistencyToken: z.string(),
+  }),
 });
 
 /** The argument `filter` of a page. Times are in ISO 8601. */

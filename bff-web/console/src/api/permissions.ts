@@ -1,7 +1,7 @@
 import { type GrantedScope, isGrantedScope, isTopicScope, type Scope } from '@grapevine/shared/identity/scopes.ts';
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import { createContext } from 'preact';
-import { useContext, useEffect } from 'preact/hooks';
+import { useContext } from 'preact/hooks';
 import { z } from 'zod';
 import { useQuery } from './use-query.ts';
 
@@ -12,17 +12,9 @@ const scopesSchema = z.object({
 /** The scopes of the operator's token; none until they are known. */
 export const Scopes = createContext<readonly GrantedScope[]>([]);
 
-/** Milliseconds until a failed request for the scopes is retried. */
-const retryMs = 2_000;
-
 /** Reads the scopes of the operator's token. */
 export function useOwnScopes(): readonly GrantedScope[] {
-  const { data, problem, again } = useQuery(scopesSchema, 'query Scopes { cluster { callerScopes } }');
-  useEffect(() => {
-    if (problem?.retryable !== true) return undefined;
-    const timer = setTimeout(again, retryMs);
-    return () => clearTimeout(timer);
-  }, [problem]);
+  const { data } = useQuery(scopesSchema, 'query Scopes { cluster { callerScopes } }');
   return data?.cluster.callerScopes ?? [];
 }
 

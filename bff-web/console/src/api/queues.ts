@@ -1,6 +1,12 @@
 import { z } from 'zod';
 import { forwardSchema } from './page-info.ts';
 
+const activitySchema = z.object({
+  waitingWorkers: z.number(),
+  idleMs: z.number().nullable(),
+  doneLastMinute: z.number(),
+});
+
 const groupSchema = z.object({
   name: z.string(),
   topics: z.array(z.string()),
@@ -21,9 +27,7 @@ const groupSchema = z.object({
   depth: z.number(),
   oldestAt: z.string().nullable(),
   inFlight: z.number().nullable(),
-  activity: z
-    .object({ waitingWorkers: z.number(), idleMs: z.number().nullable(), doneLastMinute: z.number() })
-    .nullable(),
+  activity: activitySchema.nullable(),
   retrying: z.number(),
   deadLetters: z.number(),
 });
@@ -64,12 +68,26 @@ const deadLetterSchema = z.object({
 });
 export type DeadLetter = z.infer<typeof deadLetterSchema>;
 
+const workerSchema = z.object({
+  principal: z.string(),
+  waiting: z.number(),
+  idleMs: z.number(),
+  doneLastMinute: z.number(),
+  failedLastMinute: z.number(),
+});
+export type Worker = z.infer<typeof workerSchema>;
+
+const detailsSchema = groupSchema.extend({
+  activity: activitySchema.extend({ workers: z.array(workerSchema) }).nullable(),
+});
+export type GroupDetails = z.infer<typeof detailsSchema>;
+
 export const groupStateSchema = z.object({
-  unsettledMessages: z.object({ group: groupSchema, nodes: z.array(unsettledSchema), pageInfo: forwardSchema }),
+  unsettledMessages: z.object({ group: detailsSchema, nodes: z.array(unsettledSchema), pageInfo: forwardSchema }),
 });
 export const groupStateQuery = `query Group($group: String!, $after: String) {
   unsettledMessages(group: $group, first: 20, after: $after) {
-    group { ${groupFields} }
+    group { ${groupFields} activity { workers { principal waiting idleMs doneLastMinute failedLastMinute } } }
     nodes { id topic key body publishedAt attempts why until reason behind }
     pageInfo { hasNextPage endCursor }
   }

@@ -41,7 +41,7 @@ export function onSession(listener: () => void): () => void {
 export function takeTokenFromAddress(): void {
   const given = new URLSearchParams(location.hash.slice(1)).get('token');
   if (given === null) return;
-  sessionStorage.setItem(key, given);
   // Removes the token from the address bar and the history.
   history.replaceState(null, '', `${location.pathname}#/`);
+  signIn(given);
 }

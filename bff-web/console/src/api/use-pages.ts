@@ -1,4 +1,4 @@
-import { useState } from 'preact/hooks';
+import { useHistoryState } from './use-history-state.ts';
 
 /** The position in a list whose cursors lead in one direction. */
 export interface Pages {
@@ -6,13 +6,18 @@ export interface Pages {
   readonly cursor: string | undefined;
   readonly forward: (cursor: string) => void;
   readonly back: () => void;
+  readonly first: () => void;
 }
 
-export function usePages(): Pages {
-  const [cursors, setCursors] = useState<readonly string[]>([]);
+/** `list` tells the lists of one page apart. */
+export function usePages(list: string): Pages {
+  const [cursors, setCursors] = useHistoryState<readonly string[]>(`cursors of ${list}`, []);
   return {
     cursor: cursors.at(-1),
     forward: (cursor) => setCursors([...cursors, cursor]),
     back: () => setCursors(cursors.slice(0, -1)),
+    first: () => {
+      if (cursors.length > 0) setCursors([]);
+    },
   };
 }

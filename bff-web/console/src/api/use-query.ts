@@ -1,6 +1,6 @@
 import { useCallback, useEffect, useState } from 'preact/hooks';
 import type { z } from 'zod';
-import { type ApiError, apiErrorOf, ask } from './graphql.ts';
+import { type ApiError, apiErrorOf, ask, type Variables } from './graphql.ts';
 import { rejectsToken, signOut } from './session.ts';
 
 export interface Asked<Data> {
@@ -12,12 +12,40 @@ export interface Asked<Data> {
   readonly again: () => void;
 }
 
-/** Runs a query once, and again when the variables change or `again` is called. */
-export function useQuery<Data>(
+/** Milliseconds between a response and the next request. Nodes count the backlog of a queue for each of them. */
+const pollMs = 5_000;
+
+/** Runs a query, and again when the variables change or `again` is called. Retries after temporary errors. */
+export function useQuery<Data>(schema: z.ZodType<Data>, document: string, variables: Variables = {}): Asked<Data> {
+  const asked = useRequest(schema, document, variables);
+  usePolling(asked, asked.problem?.retryable === true);
+  return asked;
+}
+
+/** Like `useQuery`, and keeps the data up to date. */
+export function usePolledQuery<Data>(
   schema: z.ZodType<Data>,
   document: string,
-  variables: Readonly<Record<string, unknown>> = {},
+  variables: Variables = {},
 ): Asked<Data> {
+  const asked = useRequest(schema, document, variables);
+  usePolling(asked, true);
+  return asked;
+}
+
+/** Polls only while the tab is visible. */
+function usePolling({ again, isAsking }: Asked<unknown>, isWanted: boolean): void {
+  useEffect(() => {
+    // A new request would replace a slow one, whose error would never be shown.
+    if (isAsking || !isWanted) return undefined;
+    const timer = setInterval(() => {
+      if (document.visibilityState === 'visible') again();
+    }, pollMs);
+    return () => clearInterval(timer);
+  }, [again, isAsking, isWanted]);
+}
+
+function useRequest<Data>(schema: z.ZodType<Data>, document: string, variables: Variables): Asked<Data> {
   const [result, setResult] = useState<{ key: string; round: number; data?: Data; problem?: ApiError }>({
     key: '',
     round: 0,

@@ -2,7 +2,7 @@ import type { Cluster } from '../api/cluster.ts';
 import { comparisonQuery, comparisonSchema, type OriginComparison } from '../api/comparison.ts';
 import { useQuery } from '../api/use-query.ts';
 import { count } from '../format.ts';
-import { Badge } from '../parts/cluster/node-table.tsx';
+import { Badge } from '../parts/badge.tsx';
 import { DataTable } from '../parts/data-table.tsx';
 import { Problem } from '../parts/problem.tsx';
 import { ShortHash } from '../parts/short-hash.tsx';
@@ -35,6 +35,7 @@ export function ComparePage({ a, b, cluster }: ComparePageProps) {
       {first !== '' && second !== '' && first !== second && (
         <Result key={`${first} ${second}`} a={first} b={second} cluster={cluster} />
       )}
+      {names.length === 1 && <p class="note">This cluster has only one node.</p>}
       {first === second && first !== '' && <p class="note">Choose two different nodes.</p>}
     </>
   );

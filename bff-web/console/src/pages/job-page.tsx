@@ -1,21 +1,23 @@
 import { documents } from '@grapevine/client/documents.ts';
+import { deadLetterTopic } from '@grapevine/shared/contracts/queue-headers.ts';
 import { useState } from 'preact/hooks';
 import { ask } from '../api/graphql.ts';
 import { type Message, messageAnswerSchema } from '../api/messages.ts';
 import { useMay } from '../api/permissions.ts';
 import { cancelSchema, type JobStatus, jobSchema } from '../api/queues.ts';
-import { usePolledQuery } from '../api/use-polled-query.ts';
-import { useQuery } from '../api/use-query.ts';
-import { count, dateAndTime, orDash, printable } from '../format.ts';
+import { usePolledQuery, useQuery } from '../api/use-query.ts';
+import { count, dateAndTime, printable } from '../format.ts';
+import { Badge } from '../parts/badge.tsx';
 import { Body } from '../parts/body.tsx';
-import { Badge } from '../parts/cluster/node-table.tsx';
 import { ConfirmedAction } from '../parts/confirmed-action.tsx';
-import { Facts } from '../parts/facts.tsx';
+import { type Fact, Facts } from '../parts/facts.tsx';
+import { IfReadable } from '../parts/if-readable.tsx';
 import { Outcome } from '../parts/outcome.tsx';
 import { Problem } from '../parts/problem.tsx';
 import { DeadJob } from '../parts/queues/dead-job.tsx';
 import { WaitingReason } from '../parts/queues/waiting-reason.tsx';
 import { ShortHash } from '../parts/short-hash.tsx';
+import { Untrusted } from '../parts/untrusted.tsx';
 import { links } from '../route.ts';
 
 interface JobPageProps {
@@ -49,11 +51,7 @@ export function JobPage({ group, id }: JobPageProps) {
         <Problem problem={problem ?? (job?.state === 'erased' ? undefined : stored.problem)} />
         <Outcome text={outcome} />
         {job === undefined && problem === undefined && <p class="note">Loading…</p>}
-        {job !== undefined && (
-          <div class="figures">
-            <Facts facts={factsOf(group, job, message)} />
-          </div>
-        )}
+        {job !== undefined && <Facts facts={factsOf(group, job, message)} />}
         {(job?.state === 'waiting' || job?.state === 'running') && may('queues:work', group) && (
           <div class="actions">
             <ConfirmedAction
@@ -75,7 +73,9 @@ export function JobPage({ group, id }: JobPageProps) {
       {job?.state === 'dead' && (
         <section class="card" aria-labelledby="letter-title">
           <h2 id="letter-title">Dead letter</h2>
-          <DeadJob group={group} id={id} />
+          <IfReadable topic={deadLetterTopic(group)}>
+            <DeadJob group={group} id={id} />
+          </IfReadable>
         </section>
       )}
       {Object.entries(texts).map(
@@ -91,39 +91,23 @@ export function JobPage({ group, id }: JobPageProps) {
   );
 }
 
-function factsOf(group: string, { attempts, why, until }: JobStatus, message: Message | undefined) {
-  const waiting = why === null ? '–' : <WaitingReason group={group} why={why} until={until} behind={null} />;
-  const ofJob = [
-    [
-      'Group',
-      <a key="group" class="stranger" href={links.queue(group)}>
-        {printable(group)}
-      </a>,
-    ],
-    ['Waits for', waiting],
-    ['Failed attempts', count(attempts)],
-  ] as const;
-  if (message === undefined) return ofJob;
+function factsOf(group: string, { attempts, why, until }: JobStatus, message: Message | undefined): Fact[] {
+  const queue = (
+    <a class="stranger" href={links.queue(group)}>
+      {printable(group)}
+    </a>
+  );
+  const facts: Fact[] = [['Group', queue]];
+  if (why !== null)
+    facts.push(['Waits for', <WaitingReason key="why" group={group} why={why} until={until} behind={null} />]);
+  facts.push(['Failed attempts', count(attempts)]);
+  if (message === undefined) return facts;
+  const details = <a href={links.message(message.id)}>Headers and proof</a>;
   return [
-    ...ofJob,
+    ...facts,
     ['Published', dateAndTime(message.createdAt)],
-    [
-      'Author',
-      <span key="author" class="stranger">
-        {printable(message.author)}
-      </span>,
-    ],
-    [
-      'Key',
-      <span key="key" class="stranger">
-        {orDash(message.key, printable)}
-      </span>,
-    ],
-    [
-      'Message',
-      <a key="message" href={links.message(message.id)}>
-        Headers and proof
-      </a>,
-    ],
-  ] as const;
+    ['Author', <Untrusted key="author" text={message.author} />],
+    ['Key', <Untrusted key="key" text={message.key ?? '–'} />],
+    ['Message', details],
+  ];
 }

@@ -1,15 +1,16 @@
 import { documents } from '@grapevine/client/documents.ts';
 import { verifyMessageProof } from '@grapevine/shared/verifier/verify-message.ts';
 import { useMemo, useState } from 'preact/hooks';
-import { messageAnswerSchema, proofAnswerSchema } from '../api/messages.ts';
+import { type Message, messageAnswerSchema, proofAnswerSchema } from '../api/messages.ts';
 import { useMay } from '../api/permissions.ts';
 import { useQuery } from '../api/use-query.ts';
 import { count, dateAndTime, printable } from '../format.ts';
 import { Body } from '../parts/body.tsx';
-import { Facts } from '../parts/facts.tsx';
+import { type Fact, Facts } from '../parts/facts.tsx';
 import { EraseDialog } from '../parts/messages/erase-dialog.tsx';
 import { Problem } from '../parts/problem.tsx';
 import { ShortHash } from '../parts/short-hash.tsx';
+import { Untrusted } from '../parts/untrusted.tsx';
 import { ProofView } from '../proof/proof-view.tsx';
 import { links } from '../route.ts';
 
@@ -23,51 +24,6 @@ export function MessagePage({ id }: { readonly id: string }) {
   const [erasing, setErasing] = useState(false);
   const [erased, setErased] = useState(false);
   const message = erased ? undefined : data?.message;
-  const facts =
-    message == null
-      ? []
-      : ([
-          [
-            'Topic',
-            <a key="topic" class="stranger" href={links.topic(message.topic)}>
-              {printable(message.topic)}
-            </a>,
-          ],
-          [
-            'Author',
-            <span key="author" class="stranger">
-              {printable(message.author)}
-            </span>,
-          ],
-          ['Accepted', dateAndTime(message.createdAt)],
-          [
-            'Content type',
-            <span key="type" class="stranger">
-              {printable(message.contentType)}
-            </span>,
-          ],
-          [
-            'Key',
-            message.key === null ? (
-              '–'
-            ) : (
-              <span key="key" class="stranger">
-                {printable(message.key)}
-              </span>
-            ),
-          ],
-          ['Origin', <ShortHash key="origin" hash={message.origin} what="origin" digits={16} />],
-          ['Entry', count(message.seq)],
-          ...Object.entries(message.headers ?? {}).map(
-            ([name, value]) =>
-              [
-                `Header ${printable(name)}`,
-                <span key={name} class="stranger">
-                  {printable(value)}
-                </span>,
-              ] as const,
-          ),
-        ] as const);
   return (
     <>
       <section class="card" aria-labelledby="message-title">
@@ -75,10 +31,11 @@ export function MessagePage({ id }: { readonly id: string }) {
           Message <ShortHash hash={id} what="id" digits={16} />
         </h1>
         <Problem problem={problem} />
-        {message === null && <p>There is no message with this id.</p>}
+        {data === undefined && problem === undefined && <p class="note">Loading…</p>}
+        {message === null && <p>There is no message with this id in the topics that you may read.</p>}
         {message != null && (
           <>
-            <Facts facts={facts} />
+            <Facts facts={factsOf(message)} />
             <h2>Body</h2>
             <Body text={message.body} />
             {may('messages:erase', message.topic) && (
@@ -105,13 +62,33 @@ export function MessagePage({ id }: { readonly id: string }) {
       </section>
       <section class="card" aria-labelledby="proof-title">
         <h2 id="proof-title">Inclusion proof</h2>
-        <Problem problem={proof.problem} />
+        {proof.problem?.message !== problem?.message && <Problem problem={proof.problem} />}
         {outcome !== undefined && !erased && (
           <ProofView document={document} outcome={outcome} shownBody={message?.body} />
         )}
         {erased && <p class="note">Reload the page to verify the position of the erased message.</p>}
-        {document === null && <p class="note">No node has this message, so there is no proof.</p>}
+        {document === null && <p class="note">There is no proof without a message.</p>}
       </section>
     </>
   );
+}
+
+function factsOf({ topic, author, createdAt, contentType, key, origin, seq, headers }: Message): Fact[] {
+  const link = (
+    <a class="stranger" href={links.topic(topic)}>
+      {printable(topic)}
+    </a>
+  );
+  return [
+    ['Topic', link],
+    ['Author', <Untrusted key="author" text={author} />],
+    ['Published', dateAndTime(createdAt)],
+    ['Content type', <Untrusted key="type" text={contentType} />],
+    ['Key', <Untrusted key="key" text={key ?? '–'} />],
+    ['Origin', <ShortHash key="origin" hash={origin} what="origin" digits={16} />],
+    ['Entry', count(seq)],
+    ...Object.entries(headers ?? {}).map(
+      ([name, value]): Fact => [`Header ${printable(name)}`, <Untrusted key={name} text={value} />],
+    ),
+  ];
 }

@@ -3,7 +3,7 @@ import { lagOf, pairOf } from '../api/cluster.ts';
 import { headsQuery, headsSchema } from '../api/comparison.ts';
 import type { Figures } from '../api/figures.ts';
 import { useQuery } from '../api/use-query.ts';
-import { count, dateAndTime, duration, printable } from '../format.ts';
+import { age, count, dateAndTime, printable } from '../format.ts';
 import { NodeCharts } from '../parts/charts/node-charts.tsx';
 import { NodeState } from '../parts/cluster/node-table.tsx';
 import { Release } from '../parts/cluster/release.tsx';
@@ -11,6 +11,7 @@ import { DataTable } from '../parts/data-table.tsx';
 import { Facts } from '../parts/facts.tsx';
 import { Problem } from '../parts/problem.tsx';
 import { ShortHash } from '../parts/short-hash.tsx';
+import { Untrusted } from '../parts/untrusted.tsx';
 import { links } from '../route.ts';
 
 interface NodePageProps {
@@ -27,7 +28,9 @@ export function NodePage({ name, cluster, figures }: NodePageProps) {
   if (node === undefined) {
     return (
       <section class="card">
-        <h1>There is no node {name}</h1>
+        <h1>
+          There is no node <Untrusted text={name} />
+        </h1>
         <p>
           <a href={links.overview}>All nodes</a>
         </p>
@@ -41,7 +44,7 @@ export function NodePage({ name, cluster, figures }: NodePageProps) {
     ['Root', node.root === null ? '–' : <ShortHash key="root" hash={node.root} what="root" digits={24} />],
     ['Messages', node.messages === null ? '–' : count(node.messages)],
     ['Lag', node.reachable ? count(lagOf(cluster, name)) : '–'],
-    ['Started', `${dateAndTime(node.startedAt)}, ${duration(Date.now() - Date.parse(node.startedAt))} ago`],
+    ['Started', `${dateAndTime(node.startedAt)}, ${age(node.startedAt)} ago`],
     ['HTTP', <code key="http">{node.http}</code>],
     ['Gossip', <code key="udp">{node.udp}</code>],
     ['Version', <Release key="version" version={node.version} commit={node.commit} />],

@@ -2,6 +2,7 @@ import type { Cluster, Verdict } from '../api/cluster.ts';
 import type { Figures, Service } from '../api/figures.ts';
 import { useMay } from '../api/permissions.ts';
 import type { ClusterNews } from '../api/use-cluster.ts';
+import type { Subscribed } from '../api/use-subscription.ts';
 import { counted, printable } from '../format.ts';
 import { ClusterCharts } from '../parts/charts/cluster-charts.tsx';
 import { GatewayCharts } from '../parts/charts/gateway-charts.tsx';
@@ -23,8 +24,9 @@ interface OverviewPageProps {
 export function OverviewPage({ news, figures, services }: OverviewPageProps) {
   const { cluster, since, sawChange, connection, problem } = news;
   const may = useMay();
-  if (cluster === undefined) return <Waiting problem={problem} />;
+  if (cluster === undefined) return <Waiting connection={connection} problem={problem} />;
   const gateway = figures.at(-1)?.gateway ?? null;
+  const hasReplicas = cluster.nodes.length > 1;
   const start = sawChange ? { since, exact: true } : startOf(cluster.consistency.verdict, figures, since);
   return (
     <>
@@ -36,11 +38,13 @@ export function OverviewPage({ news, figures, services }: OverviewPageProps) {
           <Troubles cluster={cluster} />
           <Versions cluster={cluster} services={services} />
         </section>
-        <section class="card" aria-labelledby="matrix-title">
-          <h2 id="matrix-title">Pairs of nodes</h2>
-          <Matrix cluster={cluster} />
-          <p class="note">State of the row’s node compared with the column’s node. Select a cell for details.</p>
-        </section>
+        {hasReplicas && (
+          <section class="card" aria-labelledby="matrix-title">
+            <h2 id="matrix-title">Pairs of nodes</h2>
+            <Matrix cluster={cluster} />
+            <p class="note">State of the row’s node compared with the column’s node. Select a cell for details.</p>
+          </section>
+        )}
       </div>
       {(may('cluster:inspect') || may('queues:work')) && <QueueSummary />}
       <section class="card" aria-labelledby="traffic-title">
@@ -56,16 +60,18 @@ export function OverviewPage({ news, figures, services }: OverviewPageProps) {
       <section class="card" aria-labelledby="gateway-title">
         <h2 id="gateway-title">Gateway, last 15 minutes</h2>
         {gateway !== null && <Breakers breakers={gateway.breakers} />}
-        {figures.some((one) => one.gateway !== null) ? (
+        {services.length > 0 ? (
           <GatewayCharts figures={figures} />
         ) : (
           <p class="note">No metrics of the gateway yet. Set bffWeb.gatewayMetrics to their URL.</p>
         )}
       </section>
-      <section class="card" aria-labelledby="replication-title">
-        <h2 id="replication-title">Replication, last 15 minutes</h2>
-        <ClusterCharts figures={figures} />
-      </section>
+      {hasReplicas && (
+        <section class="card" aria-labelledby="replication-title">
+          <h2 id="replication-title">Replication, last 15 minutes</h2>
+          <ClusterCharts figures={figures} />
+        </section>
+      )}
     </>
   );
 }
@@ -103,11 +109,12 @@ function startOf(verdict: Verdict, figures: readonly Figures[], openedAt: number
   return { since: Math.min(openedAt, first.at), exact: other >= 0 };
 }
 
-function Waiting({ problem }: { readonly problem: string | undefined }) {
+function Waiting({ connection, problem }: Subscribed) {
+  const failure = connection === 'refused' ? 'This token cannot show the cluster' : 'The cluster cannot be reached';
   return (
     <section class="verdict" data-tone="waiting" aria-label="Verdict">
       <div role="status">
-        <h1>{problem === undefined ? 'Loading…' : 'The cluster cannot be reached'}</h1>
+        <h1>{problem === undefined ? 'Loading…' : failure}</h1>
         <p>{problem ?? 'One moment.'}</p>
       </div>
     </section>

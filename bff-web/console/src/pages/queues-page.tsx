@@ -1,13 +1,13 @@
 import { groupsQuery, groupsSchema } from '../api/queues.ts';
 import { usePages } from '../api/use-pages.ts';
-import { usePolledQuery } from '../api/use-polled-query.ts';
+import { usePolledQuery } from '../api/use-query.ts';
 import { Pager } from '../parts/pager.tsx';
 import { Problem } from '../parts/problem.tsx';
 import { GroupTable } from '../parts/queues/group-table.tsx';
 
 /** Lists the groups of all work queues, and how much each has to do. */
 export function QueuesPage() {
-  const pages = usePages();
+  const pages = usePages('groups');
   const { data, problem } = usePolledQuery(groupsSchema, groupsQuery, { after: pages.cursor });
   const groups = data?.queueGroups.nodes ?? [];
   return (
@@ -16,7 +16,9 @@ export function QueuesPage() {
       <Problem problem={problem} />
       {data === undefined && problem === undefined && <p class="note">Loading…</p>}
       {data !== undefined && groups.length === 0 && pages.cursor === undefined && (
-        <p class="note">There are no groups yet. One appears here when it is defined or has processed a job.</p>
+        <p class="note">
+          There are no groups yet that you may see. One appears here when it is defined or has processed a job.
+        </p>
       )}
       {groups.some(({ owner }) => owner === null) && (
         <p class="problem" role="alert">

@@ -2,11 +2,12 @@ import { documents } from '@grapevine/client/documents.ts';
 import { useState } from 'preact/hooks';
 import { useMay } from '../api/permissions.ts';
 import { type Revocation, revocationsSchema } from '../api/revocations.ts';
-import { usePolledQuery } from '../api/use-polled-query.ts';
-import { count, dateAndTime, printable } from '../format.ts';
+import { usePolledQuery } from '../api/use-query.ts';
+import { count, dateAndTime } from '../format.ts';
 import { type Column, DataTable } from '../parts/data-table.tsx';
 import { Problem } from '../parts/problem.tsx';
 import { RevokeForm } from '../parts/revoke-form.tsx';
+import { Untrusted } from '../parts/untrusted.tsx';
 
 /** Lists the revocations that apply, and adds one. */
 export function RevocationsPage() {
@@ -30,7 +31,12 @@ export function RevocationsPage() {
         <div class="fields">
           <label>
             Find a principal or token id
-            <input type="search" maxLength={300} onChange={({ currentTarget }) => setId(currentTarget.value)} />
+            <input
+              type="search"
+              maxLength={300}
+              spellcheck={false}
+              onInput={({ currentTarget }) => setId(currentTarget.value.trim())}
+            />
           </label>
         </div>
         <Problem problem={problem} />
@@ -38,7 +44,7 @@ export function RevocationsPage() {
         {items.length > 0 && <DataTable caption="Revocations" columns={columns} rows={items} keyOf={keyOf} />}
         {data !== undefined && (
           <p class="note">
-            {total === 0 && 'There are none. '}
+            {total === 0 && (id === '' ? 'There are none. ' : 'None has exactly this principal or id. ')}
             {total > items.length && `These are the newest ${items.length} of ${count(total)}. `}
             The revocation files of gateways are not shown.
           </p>
@@ -51,11 +57,11 @@ export function RevocationsPage() {
 const kinds = { PRINCIPAL: 'principal', TOKEN: 'token', SESSION: 'session (signed out)' };
 
 const columns: readonly Column<Revocation>[] = [
-  { name: 'Revoked', cell: ({ id }) => <span class="stranger">{printable(id)}</span> },
+  { name: 'Revoked', cell: ({ id }) => <Untrusted text={id} /> },
   { name: 'Kind', cell: ({ kind }) => kinds[kind] },
   { name: 'Since', cell: ({ createdAt }) => dateAndTime(createdAt) },
   { name: 'Until', cell: ({ expiresAt }) => dateAndTime(expiresAt) },
-  { name: 'By', cell: ({ author }) => <span class="stranger">{printable(author)}</span> },
+  { name: 'By', cell: ({ author }) => <Untrusted text={author} /> },
 ];
 
 function keyOf({ kind, id, createdAt }: Revocation): string {

@@ -3,6 +3,7 @@ import { useQuery } from '../api/use-query.ts';
 import { dateAndTime, printable } from '../format.ts';
 import { Body } from '../parts/body.tsx';
 import { Problem } from '../parts/problem.tsx';
+import { Untrusted } from '../parts/untrusted.tsx';
 
 /** Lists the JSON Schemas that messages have to match. */
 export function SchemasPage() {
@@ -20,8 +21,7 @@ export function SchemasPage() {
               <summary>
                 <b class="stranger">{printable(pattern)}</b>{' '}
                 <span class="note">
-                  version {version}, set on {dateAndTime(createdAt)} by{' '}
-                  <span class="stranger">{printable(author)}</span>
+                  version {version}, set on {dateAndTime(createdAt)} by <Untrusted text={author} />
                 </span>
               </summary>
               <Body text={JSON.stringify(schema, null, 2)} />
@@ -31,7 +31,7 @@ export function SchemasPage() {
       </ul>
       {data !== undefined && (
         <p class="note">
-          {schemas.length === 0 && 'There are none, so topics accept any body. '}
+          {schemas.length === 0 && 'The topics that you may read have none, so they accept any body. '}
           Set one with <code>grapevine schema set</code>.
         </p>
       )}

@@ -1,12 +1,14 @@
 import { documents } from '@grapevine/client/documents.ts';
-import { useCallback, useState } from 'preact/hooks';
+import { useEffect, useState } from 'preact/hooks';
 import type { Cluster } from '../api/cluster.ts';
 import { addedSchema, type Message, type MessageFilter, pageSchema } from '../api/messages.ts';
 import { useMay } from '../api/permissions.ts';
-import { usePages } from '../api/use-pages.ts';
+import { useHistoryState } from '../api/use-history-state.ts';
+import { type Pages, usePages } from '../api/use-pages.ts';
 import { useQuery } from '../api/use-query.ts';
 import { useSubscription } from '../api/use-subscription.ts';
 import { printable } from '../format.ts';
+import { IfReadable } from '../parts/if-readable.tsx';
 import { FilterForm } from '../parts/messages/filter-form.tsx';
 import { MessageList } from '../parts/messages/message-list.tsx';
 import { PublishForm } from '../parts/messages/publish-form.tsx';
@@ -18,72 +20,112 @@ interface TopicPageProps {
   readonly cluster: Cluster | undefined;
 }
 
+interface Search {
+  readonly filter?: MessageFilter | undefined;
+}
+
 /** Messages on a page. Also limits the memory of the tab for a topic with thousands of messages per second. */
 const pageSize = 50;
+/** Milliseconds from a lost connection to a new page. Without a pause, a browser that cannot open WebSockets would load pages in a loop. */
+const reloadMs = 2_000;
 
 /** Shows the newest messages of a topic as they arrive, and searches the older ones. */
 export function TopicPage({ name, cluster }: TopicPageProps) {
   const may = useMay();
+  const mayPublish = may('messages:write', name) || may('messages:post', name);
   // Undefined while the page follows new messages.
-  const [search, setSearch] = useState<{ readonly filter?: MessageFilter } | undefined>();
+  const [search, setSearch] = useHistoryState<Search | undefined>('search', undefined);
+  const pages = usePages('messages');
+  const find = (next: Search | undefined): void => {
+    setSearch(next);
+    pages.first();
+  };
+  // The form watches the topic at every node, which a busy topic makes expensive.
+  const [isPublishing, setPublishing] = useState(false);
   return (
     <>
       <section class="card" aria-labelledby="topic-title">
         <h1 id="topic-title" class="stranger">
           {printable(name)}
         </h1>
-        {may('messages:write', name) || may('messages:post', name) ? (
-          <PublishForm topic={name} nodes={cluster?.nodes.map((node) => node.name) ?? []} />
-        ) : (
-          <p class="note">Publishing a test message needs the scope messages:write.</p>
+        {!mayPublish && <p class="note">Publishing a test message needs the scope messages:write.</p>}
+        {mayPublish && !isPublishing && (
+          <button type="button" onClick={() => setPublishing(true)}>
+            Publish a test message…
+          </button>
         )}
+        {isPublishing && <PublishForm topic={name} nodes={cluster?.nodes.map((node) => node.name) ?? []} />}
       </section>
       <section class="card" aria-labelledby="messages-title">
         <h2 id="messages-title">
           Messages, newest first{' '}
           {search?.filter === undefined && (
-            <button type="button" class="quiet" onClick={() => setSearch(search === undefined ? {} : undefined)}>
+            <button type="button" class="quiet" onClick={() => find(search === undefined ? {} : undefined)}>
               {search === undefined ? 'Pause and browse' : 'Follow new messages'}
             </button>
           )}
         </h2>
-        <FilterForm onChange={(filter) => setSearch(filter && { filter })} />
-        {search === undefined ? (
-          <NewMessages topic={name} />
-        ) : (
-          <FoundMessages key={JSON.stringify(search)} topic={name} filter={search.filter} />
-        )}
+        <IfReadable topic={name}>
+          <FilterForm initial={search?.filter} onChange={(filter) => find(filter && { filter })} />
+          {search === undefined ? (
+            <NewMessages topic={name} />
+          ) : (
+            <FoundMessages topic={name} filter={search.filter} pages={pages} />
+          )}
+        </IfReadable>
       </section>
     </>
   );
 }
 
 function NewMessages({ topic }: { readonly topic: string }) {
-  const { data, problem } = useQuery(pageSchema, documents.placedPage, { topic, last: pageSize });
-  const [added, setAdded] = useState<readonly Message[]>([]);
-  const take = useCallback(
-    ({ event }: { readonly event: { readonly message: Message } }) =>
-      setAdded((before) => [event.message, ...before].slice(0, pageSize)),
-    [],
+  const { data, problem, again } = useQuery(pageSchema, documents.placedPage, { topic, last: pageSize });
+  if (problem !== undefined) return <Problem problem={problem} />;
+  if (data === undefined) return <p class="note">Loading…</p>;
+  const { edges, consistencyToken: since } = data.messages;
+  return (
+    <Followed key={since} topic={topic} page={edges.map(({ node }) => node).reverse()} since={since} onLost={again} />
   );
-  const { connection, problem: refusal } = useSubscription(addedSchema, documents.placedMessageAdded, { topic }, take);
-  const page = data?.messages.edges.map(({ node }) => node).reverse() ?? [];
-  const known = new Set(added.map(({ id }) => id));
-  const messages = [...added, ...page.filter(({ id }) => !known.has(id))].slice(0, pageSize);
+}
+
+interface FollowedProps {
+  readonly topic: string;
+  /** The newest messages, and the token that covers them. */
+  readonly page: readonly Message[];
+  readonly since: string;
+  /** Loads a new page, which is faster than to catch up with all that a busy topic has got since the last one. */
+  readonly onLost: () => void;
+}
+
+function Followed({ topic, page, since, onLost }: FollowedProps) {
+  const [messages, setMessages] = useState(page);
+  const { connection, problem } = useSubscription(
+    addedSchema,
+    documents.placedMessageAdded,
+    { topic, since },
+    ({ event: { message } }) =>
+      setMessages((before) => [message, ...before.filter(({ id }) => id !== message.id)].slice(0, pageSize)),
+  );
+  useEffect(() => {
+    // Also if the connection is back by then.
+    if (connection === 'lost') setTimeout(onLost, reloadMs);
+  }, [connection]);
   return (
     <>
-      <Problem problem={problem} />
-      {connection === 'lost' && <p class="note">New messages appear when the connection is restored.</p>}
-      {connection === 'refused' && <p class="problem">{printable(refusal ?? '')}</p>}
-      {data !== undefined && messages.length === 0 && <p class="note">There are no messages yet.</p>}
+      {connection === 'refused' && <p class="problem">{printable(problem ?? '')}</p>}
+      {messages.length === 0 && <p class="note">There are no messages yet.</p>}
       <MessageList messages={messages} />
       {messages.length === pageSize && <p class="note">These are the newest {pageSize}. Pause to browse older ones.</p>}
     </>
   );
 }
 
-function FoundMessages({ topic, filter }: { readonly topic: string; readonly filter: MessageFilter | undefined }) {
-  const pages = usePages();
+interface FoundMessagesProps extends Search {
+  readonly topic: string;
+  readonly pages: Pages;
+}
+
+function FoundMessages({ topic, filter, pages }: FoundMessagesProps) {
   const variables = { topic, filter, last: pageSize, before: pages.cursor };
   const { data, problem } = useQuery(pageSchema, documents.filteredPage, variables);
   const messages = data?.messages.edges.map(({ node }) => node).reverse() ?? [];
@@ -91,10 +133,11 @@ function FoundMessages({ topic, filter }: { readonly topic: string; readonly fil
   return (
     <>
       <Problem problem={problem} />
+      {data === undefined && problem === undefined && <p class="note">Loading…</p>}
       {data !== undefined && messages.length === 0 && (
         <p class="note">
           {next === undefined
-            ? 'No more messages match.'
+            ? `No ${pages.cursor === undefined ? '' : 'older '}message matches.`
             : 'No message matches in this part of the topic. Older ones may.'}
         </p>
       )}

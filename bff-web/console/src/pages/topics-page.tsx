@@ -1,16 +1,25 @@
-import { useRef, useState } from 'preact/hooks';
 import { type Topic, topicsQuery, topicsSchema } from '../api/messages.ts';
+import { useHistoryState } from '../api/use-history-state.ts';
 import { usePages } from '../api/use-pages.ts';
-import { usePolledQuery } from '../api/use-polled-query.ts';
+import { usePolledQuery } from '../api/use-query.ts';
 import { count, dateAndTime, printable } from '../format.ts';
 import { type Column, DataTable } from '../parts/data-table.tsx';
+import { GoTo } from '../parts/go-to.tsx';
 import { Pager } from '../parts/pager.tsx';
 import { Problem } from '../parts/problem.tsx';
 import { links } from '../route.ts';
 
 /** Lists topics, and opens messages by id and topics by name. */
 export function TopicsPage() {
-  const [prefix, setPrefix] = useState('');
+  const [typed, setTyped] = useHistoryState('prefix', '');
+  const prefix = typed.trim();
+  const pages = usePages('topics');
+  const { data, problem } = usePolledQuery(topicsSchema, topicsQuery, { pattern: `${prefix}*`, after: pages.cursor });
+  const topics = data?.topics.edges.map(({ node }) => node) ?? [];
+  const search = (text: string): void => {
+    setTyped(text);
+    pages.first();
+  };
   return (
     <>
       <section class="card" aria-labelledby="find-title">
@@ -29,30 +38,23 @@ export function TopicsPage() {
               type="search"
               maxLength={199}
               spellcheck={false}
-              onInput={({ currentTarget }) => setPrefix(currentTarget.value.trim())}
+              value={typed}
+              onInput={({ currentTarget }) => search(currentTarget.value)}
             />
           </label>
         </div>
-        <TopicList key={prefix} prefix={prefix} />
+        <Problem problem={problem} />
+        {data === undefined && problem === undefined && <p class="note">Loading…</p>}
+        {data !== undefined && topics.length === 0 && (
+          <p class="note">
+            {prefix === ''
+              ? 'There are no topics yet that you may read. One appears with its first message.'
+              : 'No topic matches.'}
+          </p>
+        )}
+        {topics.length > 0 && <DataTable caption="Topics" columns={columns} rows={topics} keyOf={({ name }) => name} />}
+        <Pager pages={pages} next={data?.topics.pageInfo.next} back="Previous topics" forward="Next topics" />
       </section>
-    </>
-  );
-}
-
-function TopicList({ prefix }: { readonly prefix: string }) {
-  const pages = usePages();
-  const { data, problem } = usePolledQuery(topicsSchema, topicsQuery, { pattern: `${prefix}*`, after: pages.cursor });
-  const topics = data?.topics.edges.map(({ node }) => node) ?? [];
-  return (
-    <>
-      <Problem problem={problem} />
-      {data !== undefined && topics.length === 0 && (
-        <p class="note">
-          {prefix === '' ? 'There are no topics yet. One appears with its first message.' : 'No topic matches.'}
-        </p>
-      )}
-      {topics.length > 0 && <DataTable caption="Topics" columns={columns} rows={topics} keyOf={({ name }) => name} />}
-      <Pager pages={pages} next={data?.topics.pageInfo.next} back="Previous topics" forward="Next topics" />
     </>
   );
 }
@@ -69,27 +71,3 @@ const columns: readonly Column<Topic>[] = [
   { name: 'Messages', class: 'number', cell: ({ count: messages }) => count(messages) },
   { name: 'Last message', cell: ({ lastMessageAt }) => dateAndTime(lastMessageAt) },
 ];
-
-interface GoToProps {
-  readonly label: string;
-  readonly placeholder: string;
-  readonly to: (text: string) => string;
-}
-
-function GoTo({ label, placeholder, to }: GoToProps) {
-  const input = useRef<HTMLInputElement>(null);
-  const submit = (event: Event): void => {
-    event.preventDefault();
-    const text = input.current?.value.trim() ?? '';
-    if (text !== '') location.hash = to(text);
-  };
-  return (
-    <form onSubmit={submit}>
-      <label>
-        {label}
-        <input ref={input} placeholder={placeholder} spellcheck={false} autoComplete="off" required />
-      </label>
-      <button type="submit">Open</button>
-    </form>
-  );
-}

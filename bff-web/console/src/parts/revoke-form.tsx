@@ -42,6 +42,7 @@ export function RevokeForm({ onRevoked }: { readonly onRevoked: () => void }) {
           {labels[target]}
           <input
             required
+            pattern=".*\S.*"
             autocomplete="off"
             spellcheck={false}
             value={value}

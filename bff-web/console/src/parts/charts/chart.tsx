@@ -1,5 +1,6 @@
-import { useEffect, useRef } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import uPlot from 'uplot';
+import { orDash, time } from '../../format.ts';
 
 export interface Line {
   /** Empty if the chart has only one line. */
@@ -25,10 +26,11 @@ const heightPx = 170;
 const shortestSeconds = 3 * 60;
 const longestSeconds = 15 * 60;
 
-/** A line chart of the last 15 minutes, with the newest values beside the title. */
+/** A line chart of the last 15 minutes, with the newest values below the title, or those at the pointer. */
 export function Chart({ title, note, moments, lines, format }: ChartProps) {
   const place = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot | undefined>(undefined);
+  const [pointed, setPointed] = useState<number | undefined>();
   const data = dataOf(moments, lines);
   // The plot is recreated when the colours change, and then needs the newest data.
   const newest = useRef(data);
@@ -37,9 +39,10 @@ export function Chart({ title, note, moments, lines, format }: ChartProps) {
   useEffect(() => {
     const box = place.current;
     if (box === null) return;
+    const hooks = { setCursor: [({ cursor }: uPlot) => setPointed(cursor.idx ?? undefined)] };
     const draw = (): void => {
       plot.current?.destroy();
-      plot.current = new uPlot(optionsFor(box, lines, format), newest.current, box);
+      plot.current = new uPlot({ ...optionsFor(box, lines, format), hooks }, newest.current, box);
     };
     draw();
     const scheme = matchMedia('(prefers-color-scheme: dark)');
@@ -54,9 +57,12 @@ export function Chart({ title, note, moments, lines, format }: ChartProps) {
     };
   }, [names]);
   useEffect(() => plot.current?.setData(data), [moments, lines]);
-  const latest = lines.map(({ name, colour, values }) => ({ name, colour, value: values.at(-1) ?? null }));
-  const words = latest
-    .map(({ name, value }) => `${name} ${value === null ? 'unknown' : format(value)}`.trim())
+  const pointedMs = pointed === undefined ? undefined : moments[pointed];
+  const words = lines
+    .map(({ name, values }) => {
+      const value = values.at(-1) ?? null;
+      return `${name} ${value === null ? 'unknown' : format(value)}`.trim();
+    })
     .join(', ');
   return (
     <figure class="chart">
@@ -64,13 +70,14 @@ export function Chart({ title, note, moments, lines, format }: ChartProps) {
         <h3>{title}</h3>
         <p class="note">{note}</p>
         <p class="latest">
-          {latest.map(({ name, colour, value }) => (
+          {lines.map(({ name, colour, values }) => (
             <span key={name}>
               <i data-colour={colour} aria-hidden="true" />
               {name !== '' && `${name} `}
-              <b>{value === null ? '–' : format(value)}</b>
+              <b>{orDash(values.at(pointed ?? -1), format)}</b>
             </span>
           ))}
+          {pointedMs !== undefined && <span>at {time(pointedMs)}</span>}
         </p>
       </figcaption>
       <div ref={place} class="plot" role="img" aria-label={`${title}, last 15 minutes. Now: ${words}.`} />

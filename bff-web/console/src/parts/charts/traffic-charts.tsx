@@ -26,7 +26,7 @@ export function TrafficCharts({ figures }: { readonly figures: readonly Figures[
       />
       <Chart
         title="Unsettled jobs"
-        note="All queues"
+        note="All queues, counted every 10 s"
         moments={moments}
         format={brief}
         lines={[{ name: '', colour: '--line-1', values: figures.map((one) => one.unsettledJobs) }]}

@@ -1,7 +1,8 @@
 import { type Cluster, type ClusterNode, lagOf } from '../../api/cluster.ts';
 import { type Figures, type NodeUsage, usageIn } from '../../api/figures.ts';
-import { bytes, count, counted, duration, orDash } from '../../format.ts';
+import { age, bytes, count, counted, orDash } from '../../format.ts';
 import { links } from '../../route.ts';
+import { Badge } from '../badge.tsx';
 import { type Column, DataTable } from '../data-table.tsx';
 import { Release } from './release.tsx';
 
@@ -40,7 +41,7 @@ const last: readonly Column<ClusterNode>[] = [
   {
     name: 'Uptime',
     class: 'number',
-    cell: ({ reachable, startedAt }) => (reachable ? duration(Date.now() - Date.parse(startedAt)) : '–'),
+    cell: ({ reachable, startedAt }) => (reachable ? age(startedAt) : '–'),
   },
   {
     name: 'Version',
@@ -66,12 +67,4 @@ export function NodeState({ node }: { readonly node: ClusterNode }) {
     return <Badge tone="behind" words={`catching up, ${count(catchUp.entries)} of ${count(catchUp.of)}`} />;
   }
   return <Badge tone={state === 'alive' ? 'equal' : 'behind'} words={state} />;
-}
-
-export function Badge({ tone, words }: { readonly tone: string; readonly words: string }) {
-  return (
-    <span class="badge" data-tone={tone}>
-      {words}
-    </span>
-  );
 }

@@ -1,7 +1,7 @@
 import type { Service } from '../../api/figures.ts';
 import { count, dateAndTime, duration, orDash } from '../../format.ts';
+import { Badge } from '../badge.tsx';
 import { type Column, DataTable } from '../data-table.tsx';
-import { Badge } from './node-table.tsx';
 import { Release } from './release.tsx';
 
 /** Milliseconds before its end from which a certificate is shown as a problem: two weeks, as for the alert. */
@@ -15,10 +15,7 @@ export function ServiceTable({ services }: { readonly services: readonly Service
 
 const columns: readonly Column<Service>[] = [
   { name: 'Service', cell: ({ kind, name }) => (kind === 'gateway' ? 'Gateway' : `BFF ${name}`) },
-  {
-    name: 'Address',
-    cell: ({ kind, name, url }) => <code>{kind === 'gateway' ? name : url.replace(/^https?:\/\//, '')}</code>,
-  },
+  { name: 'Address', cell: (service) => <Address {...service} /> },
   {
     name: 'State',
     cell: ({ available }) => (
@@ -39,6 +36,16 @@ const columns: readonly Column<Service>[] = [
     },
   },
 ];
+
+/** The name of a gateway is `machine/address`, or only the address of its metrics if it does not respond. */
+function Address({ kind, name, url }: Service) {
+  const [address, machine] = kind === 'gateway' ? name.split('/').reverse() : [url.replace(/^https?:\/\//, '')];
+  return (
+    <>
+      <code>{address}</code> {machine !== undefined && <span class="note">on {machine}</span>}
+    </>
+  );
+}
 
 function Expiry({ expiresAt }: { readonly expiresAt: string }) {
   const leftMs = Date.parse(expiresAt) - Date.now();

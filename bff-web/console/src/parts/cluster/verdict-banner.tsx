@@ -49,12 +49,16 @@ function textFor(cluster: Cluster): { readonly headline: string; readonly detail
       ? 'This is lag, not damage: gossip delivers the missing messages.'
       : `${blocked.join(', ')} cannot store messages now; the reason is below.`;
   const damage = damaged.length === 0 ? '' : ` Damaged segments are in quarantine at ${damaged.join(', ')}.`;
+  const messages = counted(nodes[0]?.messages ?? 0, 'message');
   switch (consistency.verdict) {
     case 'equal':
       return damaged.length === 0
         ? {
             headline: 'All replicas agree',
-            detail: `${counted(nodes.length, 'node')} have the same ${counted(nodes[0]?.messages ?? 0, 'message')}, byte for byte.`,
+            detail:
+              nodes.length === 1
+                ? `The only node has ${messages}.`
+                : `${count(nodes.length)} nodes have the same ${messages}, byte for byte.`,
           }
         : { headline: 'Replicas agree, but have damaged segments', detail: `Their roots are equal.${damage}` };
     case 'behind':

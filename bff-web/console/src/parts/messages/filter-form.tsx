@@ -1,9 +1,23 @@
+import { useEffect, useRef } from 'preact/hooks';
 import type { MessageFilter } from '../../api/messages.ts';
+import { dateAndTime } from '../../format.ts';
 
-/** Asks for the conditions that messages must match. Calls `onChange` with undefined if there are none. */
-export function FilterForm({ onChange }: { readonly onChange: (filter: MessageFilter | undefined) => void }) {
+interface FilterFormProps {
+  readonly initial: MessageFilter | undefined;
+  /** Gets undefined if there are no conditions. */
+  readonly onChange: (filter: MessageFilter | undefined) => void;
+}
+
+/** Asks for the conditions that messages must match. */
+export function FilterForm({ initial, onChange }: FilterFormProps) {
+  const form = useRef<HTMLFormElement>(null);
+  useEffect(() => {
+    const texts = textsOf(initial ?? {});
+    for (const input of form.current?.querySelectorAll('input') ?? []) input.value = texts[input.name] ?? '';
+  }, []);
   return (
     <form
+      ref={form}
       class="fields short"
       onSubmit={(event) => {
         event.preventDefault();
@@ -31,14 +45,29 @@ export function FilterForm({ onChange }: { readonly onChange: (filter: MessageFi
         Until
         <input name="until" type="datetime-local" max={latest} />
       </label>
-      <button type="submit">Filter</button>
-      <button type="reset">Clear</button>
+      <div class="buttons">
+        {' '}
+        <button type="submit">Filter</button>
+        <button type="reset">Clear</button>
+      </div>
     </form>
   );
 }
 
 /** Browsers otherwise accept years with six digits. */
 const latest = '9999-01-01T00:00';
+
+/** The contents of the fields, by their names. */
+function textsOf({ author, key, headers = {}, from, until }: MessageFilter): Record<string, string | undefined> {
+  const local = (moment: string): string => dateAndTime(moment).replace(' ', 'T').slice(0, 16);
+  return {
+    author,
+    key,
+    header: Object.entries(headers)[0]?.join('='),
+    from: from && local(from),
+    until: until && local(until),
+  };
+}
 
 function filterOf(form: FormData): MessageFilter | undefined {
   const [author, key, header, from, until] = ['author', 'key', 'header', 'from', 'until'].map((name) =>

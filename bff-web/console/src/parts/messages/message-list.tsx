@@ -1,6 +1,7 @@
 import type { Message } from '../../api/messages.ts';
-import { dateAndTime, excerpt, printable } from '../../format.ts';
+import { dateAndTime, excerpt, printable, shortId } from '../../format.ts';
 import { links } from '../../route.ts';
+import { Untrusted } from '../untrusted.tsx';
 
 /** Characters of a body to show. */
 const shownCharacters = 400;
@@ -13,10 +14,10 @@ export function MessageList({ messages }: { readonly messages: readonly Message[
         <li key={id}>
           <p class="about">
             <a href={links.message(id)}>
-              <code>{id.slice(0, 12)}…</code>
+              <code>{shortId(id)}…</code>
             </a>
             <time dateTime={createdAt}>{dateAndTime(createdAt)}</time>
-            <span class="stranger">{printable(author)}</span>
+            <Untrusted text={author} />
             {key !== null && <span class="stranger">key {printable(key)}</span>}
           </p>
           <pre class="stranger">{excerpt(body, shownCharacters)}</pre>

@@ -3,7 +3,7 @@ import { deadLetterHeaders, deadLetterTopic } from '@grapevine/shared/contracts/
 import { useEffect, useState } from 'preact/hooks';
 import { type Message, pageSchema } from '../../api/messages.ts';
 import { jobSchema } from '../../api/queues.ts';
-import { usePolledQuery } from '../../api/use-polled-query.ts';
+import { usePolledQuery } from '../../api/use-query.ts';
 import { links } from '../../route.ts';
 import { Outcome } from '../outcome.tsx';
 import { Problem } from '../problem.tsx';

@@ -10,7 +10,7 @@ import {
   redriveSchema,
 } from '../../api/queues.ts';
 import { usePages } from '../../api/use-pages.ts';
-import { usePolledQuery } from '../../api/use-polled-query.ts';
+import { usePolledQuery } from '../../api/use-query.ts';
 import { count, counted, dateAndTime, excerpt, printable, shortId } from '../../format.ts';
 import { links } from '../../route.ts';
 import { ConfirmDialog } from '../confirm-dialog.tsx';
@@ -20,19 +20,17 @@ import { Pager } from '../pager.tsx';
 import { Problem } from '../problem.tsx';
 import { JobLink } from './job-link.tsx';
 import { LetterActions, mayDiscard, mayRedrive } from './letter-actions.tsx';
+import { shownCharacters } from './shown-characters.ts';
 
 interface DeadLettersProps {
   readonly group: QueueGroup;
   readonly onChange: () => void;
 }
 
-/** Characters of a body to show. */
-const shownCharacters = 80;
-
-/** Lists messages that failed for good with their reasons, and redrives or discards them on request. */
+/** Lists jobs that failed for good with their reasons, and redrives or discards them on request. */
 export function DeadLetters({ group: { name: group, topics, deadLetters: total }, onChange }: DeadLettersProps) {
   const may = useMay();
-  const pages = usePages();
+  const pages = usePages('dead letters');
   const { data, problem, again } = usePolledQuery(deadLettersSchema, deadLettersQuery, { group, after: pages.cursor });
   const [outcome, setOutcome] = useState('');
   const [isAsking, setAsking] = useState(false);
@@ -45,17 +43,19 @@ export function DeadLetters({ group: { name: group, topics, deadLetters: total }
   };
   const actions: Column<DeadLetter> = {
     name: 'Actions',
-    class: 'wide',
+    class: 'wide buttons',
     cell: ({ id, originalId, topic }) => (
       <LetterActions group={group} id={id} jobId={originalId ?? id} topic={topic} onDone={show} />
     ),
   };
   return (
-    <section class="card" aria-labelledby="dead-title">
-      <h2 id="dead-title">Dead letters</h2>
+    <>
       <Problem problem={problem} />
       <Outcome text={outcome} />
-      {data !== undefined && total === 0 && letters.length === 0 && <p class="note">No message has failed for good.</p>}
+      {data !== undefined && total === 0 && letters.length === 0 && <p class="note">No job has failed for good.</p>}
+      {total > 0 && data !== undefined && letters.length === 0 && (
+        <p class="note">This page has no dead letters left.</p>
+      )}
       {letters.length > 0 && (
         <DataTable
           caption="Dead letters, oldest first"
@@ -78,7 +78,7 @@ export function DeadLetters({ group: { name: group, topics, deadLetters: total }
           action="Redrive all"
           busy="Redriving…"
           run={async () => {
-            redriven.current = await redriveAll(group);
+            redriven.current = await redriveAll(group, total);
           }}
           onClose={(done) => {
             setAsking(false);
@@ -91,7 +91,7 @@ export function DeadLetters({ group: { name: group, topics, deadLetters: total }
           </p>
         </ConfirmDialog>
       )}
-    </section>
+    </>
   );
 }
 
@@ -107,14 +107,14 @@ const columnsOf = (group: string): readonly Column<DeadLetter>[] => [
         <JobLink group={group} id={originalId} />
       ),
   },
-  { name: 'Body', class: 'stranger wide', cell: ({ body }) => <code>{excerpt(body, shownCharacters)}</code> },
-  { name: 'Reason', class: 'stranger reason', cell: ({ reason }) => printable(reason) },
+  { name: 'Body', class: 'stranger wide', cell: ({ body }) => <code>{excerpt(body, shownCharacters.body)}</code> },
+  { name: 'Reason', class: 'stranger reason', cell: ({ reason }) => excerpt(reason, shownCharacters.reason) },
   { name: 'Attempts', class: 'number', cell: ({ attempts }) => count(attempts) },
-  { name: 'Failed', cell: ({ failedAt }) => dateAndTime(failedAt) },
+  { name: 'Failed', class: 'number', cell: ({ failedAt }) => dateAndTime(failedAt) },
 ];
 
-/** Returns what became of the dead letters. */
-async function redriveAll(group: string): Promise<string> {
+/** Returns what became of the dead letters. Jobs that fail again return to the list, so it ends after `total`. */
+async function redriveAll(group: string, total: number): Promise<string> {
   const refused = new Map<string, string>();
   let redriven = 0;
   for (;;) {
@@ -122,9 +122,9 @@ async function redriveAll(group: string): Promise<string> {
     redriven += step.redriven;
     const news = step.refused.filter(({ id }) => !refused.has(id));
     for (const { id, detail } of news) refused.set(id, detail);
-    if (step.remaining > 0 && (step.redriven > 0 || news.length > 0)) continue;
+    if (step.remaining > 0 && redriven < total && (step.redriven > 0 || news.length > 0)) continue;
     const [reason] = refused.values();
-    const done = `Redrove ${counted(redriven, 'message')}.`;
-    return reason === undefined ? done : `${done} ${counted(refused.size, 'message')} stayed: ${printable(reason)}`;
+    const done = `Redrove ${counted(redriven, 'dead letter')}.`;
+    return reason === undefined ? done : `${done} ${count(refused.size)} stayed: ${printable(reason)}`;
   }
 }

@@ -1,8 +1,8 @@
 import { type GroupState, stateOf } from '../../api/group-state.ts';
 import type { QueueGroup } from '../../api/queues.ts';
-import { count, duration, orDash, printable } from '../../format.ts';
+import { age, count, orDash, printable } from '../../format.ts';
 import { links } from '../../route.ts';
-import { Badge } from '../cluster/node-table.tsx';
+import { Badge } from '../badge.tsx';
 import { type Column, DataTable } from '../data-table.tsx';
 
 /** Lists groups with their state, their backlog and their workers. */
@@ -21,11 +21,7 @@ const columns: readonly Column<QueueGroup>[] = [
   },
   { name: 'State', cell: (group) => <GroupBadge group={group} /> },
   { name: 'Unsettled', class: 'number', cell: ({ depth }) => count(depth) },
-  {
-    name: 'Oldest',
-    class: 'number',
-    cell: ({ oldestAt }) => (oldestAt === null ? '–' : duration(Date.now() - Date.parse(oldestAt))),
-  },
+  { name: 'Oldest', class: 'number', cell: ({ oldestAt }) => orDash(oldestAt, age) },
   { name: 'In flight', class: 'number', cell: ({ inFlight }) => orDash(inFlight, count) },
   { name: 'Idle workers', class: 'number', cell: ({ activity }) => orDash(activity?.waitingWorkers, count) },
   { name: 'Done per minute', class: 'number', cell: ({ activity }) => orDash(activity?.doneLastMinute, count) },

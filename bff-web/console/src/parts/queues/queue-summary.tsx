@@ -1,6 +1,6 @@
 import { needsAttention } from '../../api/group-state.ts';
 import { groupsQuery, groupsSchema, type QueueGroup } from '../../api/queues.ts';
-import { usePolledQuery } from '../../api/use-polled-query.ts';
+import { usePolledQuery } from '../../api/use-query.ts';
 import { counted, printable } from '../../format.ts';
 import { links } from '../../route.ts';
 import { GroupTable } from './group-table.tsx';
@@ -19,7 +19,7 @@ export function QueueSummary() {
     <section class="card" aria-labelledby="queues-title">
       <h2 id="queues-title">Work queues</h2>
       {problem !== undefined && <p class="note">{printable(problem.message)}</p>}
-      {data !== undefined && groups.length === 0 && <p class="note">There are no groups yet.</p>}
+      {data !== undefined && groups.length === 0 && <p class="note">There are no groups yet that you may see.</p>}
       {groups.length > 0 && (
         <>
           <p class="note">

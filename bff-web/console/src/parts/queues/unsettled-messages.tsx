@@ -1,7 +1,8 @@
 import type { UnsettledMessage } from '../../api/queues.ts';
-import { count, duration, excerpt, orDash, printable } from '../../format.ts';
+import { age, count, excerpt, orDash } from '../../format.ts';
 import { type Column, DataTable } from '../data-table.tsx';
 import { JobLink } from './job-link.tsx';
+import { shownCharacters } from './shown-characters.ts';
 import { WaitingReason } from './waiting-reason.tsx';
 
 interface UnsettledMessagesProps {
@@ -9,20 +10,10 @@ interface UnsettledMessagesProps {
   readonly messages: readonly UnsettledMessage[];
 }
 
-/** Characters of a body to show. */
-const shownCharacters = 80;
-
 /** Messages that a group has not settled, with the reason why each one waits. */
 export function UnsettledMessages({ group, messages }: UnsettledMessagesProps) {
-  if (messages.length === 0) return <p class="note">Every message is settled.</p>;
-  return (
-    <DataTable
-      caption="Messages that are not settled"
-      columns={columnsOf(group)}
-      rows={messages}
-      keyOf={({ id }) => id}
-    />
-  );
+  if (messages.length === 0) return <p class="note">Every job is settled.</p>;
+  return <DataTable caption="Unsettled jobs" columns={columnsOf(group)} rows={messages} keyOf={({ id }) => id} />;
 }
 
 const columnsOf = (group: string): readonly Column<UnsettledMessage>[] => [
@@ -30,7 +21,7 @@ const columnsOf = (group: string): readonly Column<UnsettledMessage>[] => [
   {
     name: 'Body',
     class: 'stranger wide',
-    cell: ({ body }) => <code>{orDash(body, (text) => excerpt(text, shownCharacters))}</code>,
+    cell: ({ body }) => <code>{orDash(body, (text) => excerpt(text, shownCharacters.body))}</code>,
   },
   {
     name: 'Waits for',
@@ -43,15 +34,15 @@ const columnsOf = (group: string): readonly Column<UnsettledMessage>[] => [
     ),
   },
   { name: 'Failed attempts', class: 'number', cell: ({ attempts }) => count(attempts) },
-  { name: 'Age', class: 'number', cell: ({ publishedAt }) => duration(Date.now() - Date.parse(publishedAt)) },
-  { name: 'Key', class: 'stranger', cell: ({ key }) => (key === null ? '–' : printable(key)) },
+  { name: 'Age', class: 'number', cell: ({ publishedAt }) => age(publishedAt) },
+  { name: 'Key', class: 'stranger', cell: ({ key }) => excerpt(key ?? '–', shownCharacters.key) },
 ];
 
 function LastFailure({ reason }: Pick<UnsettledMessage, 'reason'>) {
   if (reason === null || reason === '') return null;
   return (
     <>
-      . The last attempt failed: <span class="stranger">{printable(reason)}</span>
+      . The last attempt failed: <span class="stranger">{excerpt(reason, shownCharacters.reason)}</span>
     </>
   );
 }

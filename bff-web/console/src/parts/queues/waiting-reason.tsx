@@ -1,5 +1,5 @@
 import { dateAndTime, printable, time } from '../../format.ts';
-import { Badge } from '../cluster/node-table.tsx';
+import { Badge } from '../badge.tsx';
 import { JobLink } from './job-link.tsx';
 
 interface WaitingReasonProps {
@@ -37,7 +37,7 @@ export function WaitingReason({ group, why, until, behind }: WaitingReasonProps)
     case 'key':
       return (
         <>
-          <Badge tone="waiting" words="an earlier message" /> with its key
+          <Badge tone="waiting" words="an earlier job" /> with its key
           {behind !== null && (
             <>
               : <JobLink group={group} id={behind} />
@@ -60,13 +60,13 @@ export function WaitingReason({ group, why, until, behind }: WaitingReasonProps)
     case 'previous-owner':
       return (
         <>
-          <Badge tone="waiting" words="a worker" /> that may still have a message with its key, until {at}
+          <Badge tone="waiting" words="a worker" /> that may still have a job with its key, until {at}
         </>
       );
     case 'in-flight-limit':
       return (
         <>
-          <Badge tone="unreachable" words="workers to finish" />: they have as many messages as the group allows
+          <Badge tone="unreachable" words="workers to finish" />: they have as many jobs as the group allows
         </>
       );
     case 'rate-limit':
@@ -80,7 +80,7 @@ export function WaitingReason({ group, why, until, behind }: WaitingReasonProps)
     case 'recording':
       return <Badge tone="equal" words="its result to be stored" />;
     case 'backlog':
-      return <Badge tone="waiting" words="many messages before it" />;
+      return <Badge tone="waiting" words="many jobs before it" />;
     // Later releases can add reasons.
     default:
       return <Badge tone="waiting" words={printable(why)} />;
@@ -89,7 +89,7 @@ export function WaitingReason({ group, why, until, behind }: WaitingReasonProps)
 
 const dayMs = 24 * 3_600_000;
 
-/** Most messages wait for seconds or minutes, so the date is left out if it is clear. */
+/** Most jobs wait for seconds or minutes, so the date is left out if it is clear. */
 function momentOf(until: string): string {
   return Math.abs(Date.parse(until) - Date.now()) < dayMs ? time(until) : dateAndTime(until);
 }

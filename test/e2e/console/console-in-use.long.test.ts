@@ -1,0 +1,241 @@
+/** The console in a real browser, as an operator uses it: with long names, busy topics, narrow tokens, the back button and a bad connection. */
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import { connect } from '@grapevine/client/connect.ts';
+import { JobRejected } from '@grapevine/client/queues/job.ts';
+import type { Browser } from 'playwright-core';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { until } from '../../fixtures/until.ts';
+import { request } from '../clients.ts';
+import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
+import { nodeApis } from '../node-api.ts';
+import { tokenOf } from '../revocation/credentials.ts';
+import { startBrowser } from './browser.ts';
+import { ConsolePage } from './console-page.ts';
+
+const resources = new AsyncDisposableStack();
+after(() => resources.disposeAsync());
+
+let browser: Browser;
+let cluster: Cluster;
+let operator: ReturnType<typeof connect>;
+
+before(async () => {
+  const { path: dataDir } = resources.use(await temporaryFolder());
+  browser = resources.adopt(await startBrowser(), (one) => one.close());
+  cluster = resources.adopt(await startCluster({ dataDir, single: true }), stopCluster);
+  operator = resources.adopt(connect({ url: cluster.gateway, token: cluster.tokens.operator }), (one) => one.close());
+});
+
+async function open(t, token) {
+  const screen = await ConsolePage.open(browser, cluster, token);
+  t.after(() => screen.page.context().close());
+  return screen;
+}
+
+/** Starts a worker that rejects every job, until the test ends. */
+async function startRejecting(t, group, principal, reason) {
+  const token = await tokenOf(cluster.dataDir, principal, { scope: 'queues:work messages:read' });
+  const client = connect({ url: cluster.gateway, token });
+  const stop = new AbortController();
+  const work = client.queue(group).work(() => Promise.reject(new JobRejected(reason)), { signal: stop.signal });
+  t.after(async () => {
+    stop.abort();
+    await work;
+    client.close();
+  });
+}
+
+const untilDead = (group, count) =>
+  until('dead letters', async () => (await operator.queue(group).inspect()).deadLetters === count);
+
+const graphql = async (token, query) =>
+  (await request(`${cluster.gateway}/web/graphql`, { token, json: { query } })).body;
+
+test('the longest names and texts fit every page', async (t) => {
+  const [name, principal, text] = ['n'.repeat(190), 'p'.repeat(120), 'W'.repeat(250)];
+  const add = (topic) => operator.publish(topic, text.repeat(10), { key: text, headers: { ['h'.repeat(60)]: text } });
+  await operator.queue(name).define({ topics: [name] });
+  const { id } = await add(name);
+  await startRejecting(t, name, principal, text.repeat(4));
+  await untilDead(name, 1);
+  await operator.queue(name).define({ paused: true });
+  await add(name);
+  await operator.revoke({ subject: text });
+  const schema = `mutation { setMessageSchema(pattern: "${name}/*", schema: { title: "${text}" }, acks: 3) { version } }`;
+  assert.equal((await graphql(cluster.tokens.operator, schema)).errors, undefined);
+  const screen = await open(t);
+  for (const [hash, picture, content] of [
+    ['#/', 'overview', name],
+    ['#/topics', 'topics', name],
+    [`#/topics/${name}`, 'topic', `key ${text}`],
+    [`#/messages/${id}`, 'message', 'Proven in this browser'],
+    [`#/queues/${name}`, 'queue', 'Redrive all…'],
+    [`#/jobs/${name}/${id}`, 'job', 'waits for an operator'],
+    ['#/schemas', 'schemas', text],
+    ['#/revocations', 'revocations', text],
+  ]) {
+    await screen.go(hash);
+    await screen.page.getByText(content).first().waitFor();
+    await screen.pictures(`long-names-${picture}`);
+  }
+  assert.deepEqual(screen.complaints, []);
+});
+
+test('a queue names its workers, and a redrive of all letters ends although they fail again', async (t) => {
+  await startRejecting(t, 'labels', 'printer-7', 'no ink');
+  await operator.publish('labels', 'first');
+  await untilDead('labels', 1);
+  const screen = await open(t);
+  const { page } = screen;
+  await screen.go('#/queues/labels');
+  await page.getByRole('table', { name: 'Workers' }).locator('tr', { hasText: 'printer-7' }).waitFor();
+  // The job has failed again by the time of each response.
+  await page.route('**/web/graphql', async (route) => {
+    if (!route.request().postData().includes('redriveDeadLetters')) return route.continue();
+    const json = await (await route.fetch()).json();
+    await untilDead('labels', 1);
+    json.data.redriveDeadLetters.remaining = 1;
+    return route.fulfill({ json });
+  });
+  await page.getByRole('button', { name: 'Redrive all…' }).click();
+  await page.getByRole('dialog').getByRole('button', { name: 'Redrive all' }).click();
+  await page.getByText('Redrove 1 dead letter.').waitFor();
+  assert.deepEqual(screen.complaints, []);
+});
+
+test('a token for one topic sees its queue, and no body from another topic', async (t) => {
+  await startRejecting(t, 'salaries', 'payroll', 'secret reason');
+  const { id } = await operator.publish('salaries', 'secret body');
+  await untilDead('salaries', 1);
+  await operator.queue('both').define({ topics: ['news', 'salaries'] });
+  await operator.queue('news').define({});
+  await operator.publish('news', 'public body');
+  const scope = 'cluster:read cluster:inspect messages:read:news';
+  const token = await tokenOf(cluster.dataDir, 'support', { scope });
+  const screen = await open(t, token);
+  const { page } = screen;
+  const responses = [];
+  await page.route('**/web/graphql', async (route) => {
+    const response = await route.fetch();
+    responses.push(await response.text());
+    await route.fulfill({ response });
+  });
+  await screen.go('#/queues/news');
+  await page.getByText('public body').waitFor();
+  await page.getByText('This needs the scope messages:read:news.dead.').waitFor();
+  assert.deepEqual(await page.locator('.problem').allTextContents(), []);
+  await screen.picture('narrow-token');
+  for (const hash of ['#/topics', '#/queues']) {
+    await screen.go(hash);
+    await page.locator(`tbody a[href="${hash}/news"]`).waitFor();
+    assert.deepEqual(await page.locator('tbody th').allTextContents(), ['news']);
+  }
+  for (const [hash, refusal] of [
+    ['#/topics/salaries', 'needs the scope messages:read:salaries.'],
+    ['#/queues/salaries', 'may not read all topics of the group salaries'],
+    ['#/queues/both', 'may not read all topics of the group both'],
+    [`#/jobs/salaries/${id}`, 'NOT_FOUND'],
+    [`#/messages/${id}`, 'no message with this id in the topics that you may read'],
+  ]) {
+    await screen.go(hash);
+    await page.getByText(refusal).waitFor();
+  }
+  await page.unrouteAll({ behavior: 'wait' });
+  assert.match(responses.join(), /public body/);
+  // What the pages do not ask for.
+  for (const field of [
+    'deadLetters(group: "salaries") { nodes { body reason } }',
+    'messages(topic: "salaries.dead") { edges { node { body } } }',
+    `job(group: "news", id: "${id}") { reason }`,
+  ]) {
+    const { data, errors } = await graphql(token, `{ ${field} }`);
+    assert.match(errors?.[0].extensions.code ?? 'none', /^(FORBIDDEN|NOT_FOUND|none)$/);
+    responses.push(JSON.stringify([data, errors]));
+  }
+  assert.doesNotMatch(responses.join(), /secret/);
+});
+
+test('the back button restores the filter and the page of a list', async (t) => {
+  const orders = Array.from({ length: 51 }, (_, i) => ({ topic: 'orders', body: `order ${i}`, headers: { a: 'b' } }));
+  await nodeApis(cluster)[0].publish({ messages: orders });
+  const screen = await open(t);
+  const { page } = screen;
+  await screen.go('#/topics/orders');
+  await page.getByLabel('Header').fill('a=b');
+  await page.getByLabel('From').fill('2020-01-02T03:04');
+  await page.getByRole('button', { name: 'Filter' }).click();
+  await page.locator('button:enabled', { hasText: 'Older messages' }).click();
+  const oldest = page.locator('.messages li', { hasText: 'order 0' });
+  await oldest.waitFor();
+  assert.equal(await page.locator('section:focus .messages').count(), 1);
+  await oldest.getByRole('link').click();
+  await page.getByRole('heading', { name: 'Inclusion proof' }).waitFor();
+  await page.goBack();
+  await oldest.waitFor();
+  assert.equal(await page.getByLabel('Header').inputValue(), 'a=b');
+  assert.equal(await page.getByLabel('From').inputValue(), '2020-01-02T03:04');
+  assert.equal(await page.title(), 'orders · Grapevine console');
+});
+
+test('after a lost connection, a topic has the messages of that time, and a page that failed loads', async (t) => {
+  const screen = await open(t);
+  const { page } = screen;
+  const sockets = [];
+  let isCut = false;
+  await page.routeWebSocket('**/web/graphql', (socket) => {
+    if (isCut) return socket.close();
+    sockets.push(socket);
+    socket.connectToServer();
+  });
+  await screen.go('#/topics/weather');
+  // Only sockets of new documents are intercepted.
+  await page.reload();
+  await page.getByText('There are no messages yet.').waitFor();
+  await operator.publish('weather', 'sun');
+  await page.getByText('sun', { exact: true }).waitFor();
+  isCut = true;
+  for (const socket of sockets) await socket.close();
+  await page.locator('.connection[data-connection="lost"]').waitFor();
+  await operator.publish('weather', 'rain');
+  await screen.pictures('connection-lost');
+  isCut = false;
+  await page.getByText('rain', { exact: true }).waitFor();
+  assert.deepEqual(await page.locator('.messages pre').allTextContents(), ['rain', 'sun']);
+
+  await page.context().setOffline(true);
+  await page.getByRole('link', { name: 'Schemas' }).click();
+  await page.locator('.problem', { hasText: 'The gateway cannot be reached.' }).waitFor();
+  await page.context().setOffline(false);
+  await page.getByText('grapevine schema set').waitFor();
+});
+
+test('the arrivals of a test message stay while the topic gets many others', async (t) => {
+  const screen = await open(t);
+  const { page } = screen;
+  await screen.go('#/topics/busy');
+  await page.getByRole('button', { name: 'Publish a test message…' }).click();
+  await page.getByText('Watched on 1 of 1 node').waitFor();
+  await page.getByLabel('Test message').fill('probe');
+  await page.getByRole('button', { name: 'Publish' }).click();
+  await page.locator('.arrivals [data-tone="equal"]').waitFor();
+  for (const body of ['1st', '2nd', '3rd', '4th', 'last'])
+    await nodeApis(cluster)[0].publish({ messages: Array(100).fill({ topic: 'busy', body }) });
+  await page.getByText('last', { exact: true }).nth(49).waitFor();
+  assert.equal(await page.locator('.arrivals [data-tone="equal"]').count(), 1);
+});
+
+test('a link with a token signs in a console that is open, and a chart shows the values at the pointer', async (t) => {
+  const screen = await open(t, 'nonsense');
+  const { page } = screen;
+  await page.locator('.problem').waitFor();
+  await screen.go(`#token=${await tokenOf(cluster.dataDir, 'monitor', { scope: 'cluster:read cluster:inspect' })}`);
+  await page.getByText('The only node has').waitFor();
+  assert.doesNotMatch(page.url(), /token/);
+  // It would move the chart from under the pointer.
+  await page.getByText('There are no groups yet').waitFor();
+  const chart = page.locator('.chart', { hasText: 'Messages per second' });
+  await chart.getByRole('img', { name: /Now: \d/ }).hover();
+  await chart.getByText(/^at \d\d:\d\d:\d\d$/).waitFor();
+  await screen.picture('single-node');
+});
