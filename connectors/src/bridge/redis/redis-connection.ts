@@ -1,7 +1,7 @@
 import type { RedisStreamConfig } from '@grapevine/shared/config/schema.ts';
 import { redisFailure } from '@grapevine/shared/redis/redis-failure.ts';
 import { redisOptions } from '@grapevine/shared/redis/redis-server.ts';
-import { createClient, RESP_TYPES } from '@redis/client';
+import { RESP_TYPES, RedisClient } from '@redis/client';
 
 const connectMs = 5_000;
 /** Interval of pings, in milliseconds. */
@@ -32,7 +32,10 @@ export class RedisConnection {
 
   /** Throws if Redis does not accept the connection. It is lost after three times `pingMs` without any traffic. */
   static async open(config: RedisStreamConfig, pingMs = defaultPingMs): Promise<RedisConnection> {
-    const client = createClient(await redisOptions(config, { connectMs, pingMs, maxCommands }));
+    const options = await redisOptions(config, { connectMs, pingMs, maxCommands });
+    // `createClient` builds a class with all commands whenever any option differs from its last call. That blocks the process for 50 ms, so
+    // routes that connect at the same time would make each other time out.
+    const client = RedisClient.factory({ RESP: options.RESP })(options);
     // Each command reports the error too.
     client.on('error', () => undefined);
     const connection = new RedisConnection(config, client);
