@@ -6,16 +6,21 @@ import { openApiPage, pagePolicy } from './page.ts';
 /** The documentation changes only with the version of the service. */
 const cacheHeaders = { 'cache-control': 'public, max-age=300', vary: 'accept-encoding' };
 
-/** Serves the OpenAPI document. */
+/** Serves the OpenAPI document. Generates it for the first request, because most processes never get one. */
 export function serveDocument(): Middleware {
-  const text = JSON.stringify(openApiDocument());
-  return (request, response) =>
-    sendText(request, response, { status: 200, headers: cacheHeaders, type: 'application/json', text });
+  let text: string | undefined;
+  return (request, response) => {
+    text ??= JSON.stringify(openApiDocument());
+    return sendText(request, response, { status: 200, headers: cacheHeaders, type: 'application/json', text });
+  };
 }
 
-/** Serves the API reference as a web page. */
+/** Serves the API reference as a web page, which is also generated for the first request. */
 export function servePage(): Middleware {
-  const text = openApiPage();
+  let text: string | undefined;
   const headers = { ...cacheHeaders, 'content-security-policy': pagePolicy };
-  return (request, response) => sendText(request, response, { status: 200, headers, type: 'text/html', text });
+  return (request, response) => {
+    text ??= openApiPage();
+    return sendText(request, response, { status: 200, headers, type: 'text/html', text });
+  };
 }

@@ -44,8 +44,9 @@ export async function fuzzRest(mobile: MobileUnderTest, { seed, runs }: FuzzOpti
     // Long polls would only delay the test.
     wait: ['0'],
   };
+  const document: unknown = JSON.parse(JSON.stringify(openApiDocument()));
   for (const operation of endpoints) {
-    const described = resolved(operation.method, operation.path);
+    const described = resolved(document, operation.method, operation.path);
     await fc.assert(
       fc.asyncProperty(arbitraryRequest(described, known), async ({ path, headers, body }) => {
         const method = operation.method.toUpperCase();
@@ -59,8 +60,7 @@ export async function fuzzRest(mobile: MobileUnderTest, { seed, runs }: FuzzOpti
 }
 
 /** Replaces all references in the operation by their targets. */
-function resolved(method: string, path: string): OperationObject {
-  const document: Readonly<Record<string, unknown>> = JSON.parse(JSON.stringify(openApiDocument()));
+function resolved(document: unknown, method: string, path: string): OperationObject {
   const at = (keys: readonly string[]): unknown =>
     keys.reduce((value: unknown, key) => (value as Readonly<Record<string, unknown>>)[key], document);
   const follow = (value: unknown): unknown => {
