@@ -1,7 +1,8 @@
-import { type ChildProcess, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { join, resolve } from 'node:path';
 import process from 'node:process';
 import { text } from 'node:stream/consumers';
+import { endWithThisProcess } from './started-processes.ts';
 
 const root = resolve(import.meta.dirname, '../..');
 /** Timeout of a command, in milliseconds; `up` may wait 30 s for an earlier process. */
@@ -13,14 +14,6 @@ export interface CommandResult {
   readonly stdout: string;
   readonly stderr: string;
 }
-
-/** Running processes that this one started. */
-const running = new Set<ChildProcess>();
-// However the test ends: supervisors stop their children on SIGTERM.
-process.on('exit', () => {
-  for (const child of running) child.kill('SIGTERM');
-});
-for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) process.once(signal, () => process.exit(1));
 
 /**
  * Starts the `grapevine` of `checkout` with `args`. Its environment is this process's plus `environment`, without Grapevine's settings
@@ -40,14 +33,12 @@ export function spawnGrapevine(
     // A separate process group, as in a shell: a signal to the group must not reach the test.
     detached: true,
   });
-  running.add(child);
+  // Supervisors stop their children on SIGTERM.
+  endWithThisProcess(child, 'SIGTERM');
   const ended = new Promise<number | string>((done, reject) => {
     child.once('error', reject);
     // Not `exit`, which may come before the end of the output.
-    child.once('close', (code, signal) => {
-      running.delete(child);
-      done(code ?? signal ?? 'nothing');
-    });
+    child.once('close', (code, signal) => done(code ?? signal ?? 'nothing'));
   });
   return { child, ended };
 }

@@ -14,16 +14,11 @@ import { pauseProcess } from '../fixtures/pause-process.ts';
 import { until } from '../fixtures/until.ts';
 import { request } from './clients.ts';
 import { NodeApi } from './node-api.ts';
+import { endWithThisProcess } from './started-processes.ts';
 
 const entryPoint = checkoutProgram('cluster-node/src/main');
 /** Deadline for a start, in milliseconds: the node reads the journal and the indexes, which is slow on a busy machine. */
 const readyMs = 120_000;
-
-/** Running processes, which are killed when the test ends. */
-const running = new Set<ChildProcess>();
-process.on('exit', () => {
-  for (const child of running) child.kill('SIGKILL');
-});
 
 export interface NodeFamilyOptions {
   /** Contains a folder for each node. */
@@ -98,10 +93,12 @@ export class NodeFamily implements AsyncDisposable {
     const child = spawn(command, args, {
       env: { ...Object.fromEntries(inherited), ...settings },
       stdio: ['ignore', log, stderr],
+      // Linux divides the processor among sessions first (sched(7), autogroup), and each service of a supervisor has its own. In the session
+      // of the test, nodes would get too little time beside those to respond to health checks.
+      detached: true,
     });
     closeSync(log);
-    running.add(child);
-    child.once('exit', () => running.delete(child));
+    endWithThisProcess(child, 'SIGKILL');
     return child;
   }
 

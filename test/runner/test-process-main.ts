@@ -13,7 +13,11 @@ export type TestProcessMessage =
   | { readonly type: 'output'; readonly text: string }
   | { readonly type: 'ended'; readonly success: boolean; readonly processorSeconds: number };
 
-process.on('disconnect', () => process.exit());
+process.on('disconnect', () => {
+  // Ctrl-C reaches only the runner. The servers that tests have started are in the process group of this process.
+  process.on('exit', () => process.kill(-process.pid, 'SIGTERM'));
+  process.exit();
+});
 process.on('message', async (file: string) => {
   // Node ends a run when the event loop is empty. A file that leaves a socket open therefore hangs, as it would in a process of its own.
   process.channel?.unref();

@@ -6,6 +6,11 @@ import type { TestProcessMessage } from './test-process-main.ts';
 
 /** A process in an endless loop never runs its handler of SIGTERM, and is killed after this many milliseconds. */
 const stopMs = 10_000;
+/**
+ * By default, V8 collects the whole heap, with the modules of all earlier files, after every 64 MB of buffers. That takes a quarter of the
+ * time of tests with a store. With these flags, it waits until heap and buffers have grown by hundreds of megabytes.
+ */
+const execArgv = ['--external-memory-accounted-in-global-limit', '--initial-old-space-size=400'];
 
 /**
  * Runs test files one after another in a child process, so that they load and optimize the modules that they share only once. A file
@@ -44,7 +49,11 @@ export class TestProcess implements Disposable {
   #start(): ChildProcess {
     const child = fork(join(import.meta.dirname, './test-process-main.ts'), {
       cwd: root,
+      execArgv,
       stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
+      // Linux divides the processor among sessions first (sched(7), autogroup). In one session, all tests together would get as much time as
+      // one service of a cluster.
+      detached: true,
     });
     for (const stream of [child.stdout, child.stderr]) {
       stream?.setEncoding('utf8').on('data', (text: string) => this.#report?.addOutput(text));
