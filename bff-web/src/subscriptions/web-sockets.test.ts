@@ -157,10 +157,13 @@ test('the connection of a client that does not read is closed with a reason, and
       '{"type":"subscribe","id":"1","payload":{"query":"subscription { messageAdded(topic: \\"live\\") { message { body } consistencyToken } }"}}',
     );
     await until(() => openStreams(own) === 1);
+    // The first message brings the token. Without one, the second client would wait for later messages for ever.
+    await publish('0 small', own);
+    await until(() => received.length === 1);
     socket.pause();
     const large = 'x'.repeat(200_000);
     const count = 60;
-    for (let i = 0; i < count; i++) await publish(`${i} ${large}`, own);
+    for (let i = 1; i < count; i++) await publish(`${i} ${large}`, own);
     // More data than all buffers can store, so the BFF must wait for the client until the timeout.
     await until(() => openStreams(own) === 0);
     socket.resume();
@@ -169,7 +172,7 @@ test('the connection of a client that does not read is closed with a reason, and
       const { payload } = JSON.parse(text) as { payload?: { data?: Added | null } };
       return payload?.data == null ? [] : [payload.data.messageAdded];
     });
-    assert.ok(events.length < count);
+    assert.ok(events.length > 0 && events.length < count, received.at(-1)?.slice(0, 500));
     const next = client(own);
     let token = events.at(-1)?.consistencyToken;
     let rest = added(next, token);
@@ -204,7 +207,7 @@ test('stopping closes all connections, and clients reconnect elsewhere', async (
 async function open(at: WebUnderTest = web): Promise<WebSocket> {
   const socket = new WebSocket(addressOf(at), 'graphql-transport-ws', { headers: at.identity() });
   socket.once('open', () => socket.send('{"type":"connection_init"}'));
-  await new Promise((resolve, reject) => socket.once('message', resolve).once('error', reject));
+  await new Promise((resolve, reject) => socket.once('message', resolve).once('error', reject).once('close', reject));
   return socket;
 }
 
