@@ -19,6 +19,8 @@ const timeoutMs = 900_000;
 
 // Hundreds of processes load the same modules: compiled once for all of them.
 process.env['NODE_COMPILE_CACHE'] ??= join(root, 'node_modules/.cache/compile');
+// Reading the system's certificate authorities would add a tenth to each start. Tests bring their own.
+process.env['NODE_USE_SYSTEM_CA'] ??= '0';
 
 const { values, positionals: filters } = parseArgs({ options: { long: { type: 'boolean' } }, allowPositionals: true });
 const suite = values.long ? 'long' : 'short';

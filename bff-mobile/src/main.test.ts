@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { after, test } from 'node:test';
 import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
+import { checkoutProgram } from '../../bin/package/checkout-programs.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'bff-mobile-'));
 after(() => rmSync(folder, { recursive: true, force: true }));
@@ -24,7 +25,7 @@ function start(name: string, bffMobile: Record<string, unknown>, edgeKey = 'edge
   const file = join(folder, `${name}.yaml`);
   const secrets = { edgeKeyFile: join(folder, edgeKey), clusterKeyFile: join(folder, 'cluster.key') };
   writeFileSync(file, JSON.stringify({ secrets, bffMobile: { seeds, ...bffMobile } }));
-  const main = new URL('main.ts', import.meta.url).pathname;
+  const main = checkoutProgram('bff-mobile/src/main');
   return spawn(process.execPath, [main, '--config', file], { stdio: ['ignore', 'pipe', 'pipe', 'ipc'] });
 }
 

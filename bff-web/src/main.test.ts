@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { after, test } from 'node:test';
 import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
+import { checkoutProgram } from '../../bin/package/checkout-programs.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'bff-web-'));
 after(() => rmSync(folder, { recursive: true, force: true }));
@@ -21,7 +22,7 @@ function start(name: string, bffWeb: Record<string, unknown>, edgeKey = 'edge.ke
   const file = join(folder, `${name}.yaml`);
   const secrets = { edgeKeyFile: join(folder, edgeKey), clusterKeyFile: join(folder, 'cluster.key') };
   writeFileSync(file, JSON.stringify({ secrets, bffWeb: { seeds, ...bffWeb } }));
-  const main = new URL('main.ts', import.meta.url).pathname;
+  const main = checkoutProgram('bff-web/src/main');
   return spawn(process.execPath, [main, '--config', file], { stdio: ['ignore', 'pipe', 'pipe', 'ipc'] });
 }
 

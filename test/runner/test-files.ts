@@ -11,15 +11,17 @@ export interface TestFiles {
   readonly alone: string[];
 }
 
-/** The folders of test/e2e whose files take longest. Started last, they would leave a core idle. */
+/** The folders of test/ whose files take longest. Started last, they would leave a core idle. */
 const longest = [
-  'queue-chaos',
-  'subscriptions',
-  'previous-release',
-  'several-machines',
-  'package',
-  'console',
-  'examples',
+  'e2e/queue-chaos',
+  'e2e/subscriptions',
+  'e2e/previous-release',
+  'e2e/several-machines',
+  'e2e/package',
+  'e2e/console',
+  'e2e/examples',
+  'sim',
+  'contracts',
 ];
 
 /** Beside other files, these take several times as long, and come near their deadlines. */
@@ -36,10 +38,11 @@ export function findTestFiles(suite: Suite, filters: readonly string[]): TestFil
     .sort();
   const files = all.filter((file) => !saturating.includes(file));
   const isEndToEnd = (file: string): boolean => file.startsWith(join('test', 'e2e'));
-  const inFolder = (folder: string): string[] => files.filter((file) => file.startsWith(join('test/e2e', folder, '/')));
+  const inFolder = (folder: string): string[] => files.filter((file) => file.startsWith(join('test', folder, '/')));
+  const ordered = [...new Set([...longest.flatMap(inFolder), ...files])];
   return {
-    unit: files.filter((file) => !isEndToEnd(file)),
-    endToEnd: [...new Set([...longest.flatMap(inFolder), ...files.filter(isEndToEnd)])],
+    unit: ordered.filter((file) => !isEndToEnd(file)),
+    endToEnd: ordered.filter(isEndToEnd),
     alone: all.filter((file) => saturating.includes(file)),
   };
 }

@@ -20,7 +20,7 @@ let family: NodeFamily;
 
 before(async () => {
   const { path: dataDir } = resources.use(await temporaryFolder());
-  cluster = resources.adopt(await startCluster({ dataDir, nodes: 2, environment: gossip }), stopCluster);
+  cluster = resources.adopt(await startCluster({ dataDir, nodes: 2, single: true, environment: gossip }), stopCluster);
   family = resources.use(await NodeFamily.create({ dataDir: join(dataDir, 'more'), basePort: await freeBasePort(3) }));
 });
 

@@ -22,7 +22,11 @@ const entries = [
 /** In a bundle, this comment precedes the code of each source file. */
 const sourceMark = '\n// ';
 
-function sourceAt(bundle: string, offset: number): string {
+const bundles = new Map<string, string>();
+
+function sourceAt(url: string, offset: number): string {
+  const bundle = bundles.get(url) ?? readFileSync(fileURLToPath(url), 'utf8');
+  bundles.set(url, bundle);
   const start = bundle.lastIndexOf(sourceMark, offset) + sourceMark.length;
   return bundle.slice(start, bundle.indexOf('\n', start));
 }
@@ -31,11 +35,10 @@ async function takeCalls(session: Session): Promise<Record<string, number>> {
   const calls: Record<string, number> = {};
   for (const { url, functions } of (await session.post('Profiler.takePreciseCoverage')).result) {
     if (!url.startsWith('file:')) continue;
-    const bundle = readFileSync(fileURLToPath(url), 'utf8');
     for (const { functionName, ranges } of functions) {
       const [{ startOffset, count } = { startOffset: 0, count: 0 }] = ranges;
       const entry = entries.find(
-        (one) => functionName.endsWith(one.functionName) && sourceAt(bundle, startOffset).includes(one.file),
+        (one) => functionName.endsWith(one.functionName) && sourceAt(url, startOffset).includes(one.file),
       );
       if (entry !== undefined) calls[entry.name] = (calls[entry.name] ?? 0) + count;
     }

@@ -27,7 +27,7 @@ test('a whole cluster listens on all addresses', async () => {
   const { path: dataDir } = resources.use(await temporaryFolder());
   const sections = ['NODE', 'BFF_WEB', 'BFF_MOBILE', 'BFF_SERVICE', 'GATEWAY'];
   const environment = Object.fromEntries(sections.map((section) => [`GRAPEVINE_${section}__HOST`, '::']));
-  const cluster = resources.adopt(await startCluster({ dataDir, nodes: 2, environment }), stopCluster);
+  const cluster = resources.adopt(await startCluster({ dataDir, nodes: 2, single: true, environment }), stopCluster);
   const gateway = `http://127.0.0.1:${cluster.basePort}`;
   const { id } = await new WebClient(gateway, cluster.tokens.web).publish({ topic: 'wildcard', body: 'all' });
   await untilRootsEqual(nodeApis(cluster));
