@@ -1,6 +1,8 @@
 /** Formats values for people. */
 
 const whole = new Intl.NumberFormat('en');
+const timeOfDay = new Intl.DateTimeFormat('en-GB', { timeStyle: 'medium' });
+const isoDate = new Intl.DateTimeFormat('en-CA');
 
 export function count(value: number): string {
   return whole.format(value);
@@ -48,12 +50,11 @@ export function age(moment: string): string {
 }
 
 export function time(moment: number | string): string {
-  return new Date(moment).toLocaleTimeString('en-GB');
+  return timeOfDay.format(new Date(moment));
 }
 
 export function dateAndTime(moment: number | string): string {
-  const date = new Date(moment);
-  return `${date.toLocaleDateString('en-CA')} ${date.toLocaleTimeString('en-GB')}`;
+  return `${isoDate.format(new Date(moment))} ${time(moment)}`;
 }
 
 /** `1 node`, `2 nodes`. */

@@ -86,7 +86,7 @@ export const groupStateSchema = z.object({
   unsettledMessages: z.object({ group: detailsSchema, nodes: z.array(unsettledSchema), pageInfo: forwardSchema }),
 });
 export const groupStateQuery = `query Group($group: String!, $after: String) {
-  unsettledMessages(group: $group, first: 20, after: $after) {
+  unsettledMessages(group: $group, first: 10, after: $after) {
     group { ${groupFields} activity { workers { principal waiting idleMs doneLastMinute failedLastMinute } } }
     nodes { id topic key body publishedAt attempts why until reason behind }
     pageInfo { hasNextPage endCursor }
@@ -97,7 +97,7 @@ export const deadLettersSchema = z.object({
   deadLetters: z.object({ nodes: z.array(deadLetterSchema), pageInfo: forwardSchema }),
 });
 export const deadLettersQuery = `query DeadLetters($group: String!, $after: String) {
-  deadLetters(group: $group, first: 20, after: $after) {
+  deadLetters(group: $group, first: 10, after: $after) {
     nodes { id originalId topic reason attempts failedAt body } pageInfo { hasNextPage endCursor }
   }
 }`;

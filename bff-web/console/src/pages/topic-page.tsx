@@ -1,5 +1,5 @@
 import { documents } from '@grapevine/client/documents.ts';
-import { useEffect, useState } from 'preact/hooks';
+import { useEffect, useRef, useState } from 'preact/hooks';
 import type { Cluster } from '../api/cluster.ts';
 import { addedSchema, type Message, type MessageFilter, pageSchema } from '../api/messages.ts';
 import { useMay } from '../api/permissions.ts';
@@ -28,6 +28,8 @@ interface Search {
 const pageSize = 50;
 /** Milliseconds from a lost connection to a new page. Without a pause, a browser that cannot open WebSockets would load pages in a loop. */
 const reloadMs = 2_000;
+/** Milliseconds between two updates of the live list. If it were drawn for each message, it would fall behind a busy topic. */
+const drawMs = 200;
 
 /** Shows the newest messages of a topic as they arrive, and searches the older ones. */
 export function TopicPage({ name, cluster }: TopicPageProps) {
@@ -99,13 +101,19 @@ interface FollowedProps {
 
 function Followed({ topic, page, since, onLost }: FollowedProps) {
   const [messages, setMessages] = useState(page);
+  const newest = useRef(page);
   const { connection, problem } = useSubscription(
     addedSchema,
     documents.placedMessageAdded,
     { topic, since },
-    ({ event: { message } }) =>
-      setMessages((before) => [message, ...before.filter(({ id }) => id !== message.id)].slice(0, pageSize)),
+    ({ event: { message } }) => {
+      newest.current = [message, ...newest.current.filter(({ id }) => id !== message.id)].slice(0, pageSize);
+    },
   );
+  useEffect(() => {
+    const timer = setInterval(() => setMessages(newest.current), drawMs);
+    return () => clearInterval(timer);
+  }, []);
   useEffect(() => {
     // Also if the connection is back by then.
     if (connection === 'lost') setTimeout(onLost, reloadMs);

@@ -35,7 +35,7 @@ const columnsOf = (group: string): readonly Column<UnsettledMessage>[] => [
   },
   { name: 'Failed attempts', class: 'number', cell: ({ attempts }) => count(attempts) },
   { name: 'Age', class: 'number', cell: ({ publishedAt }) => age(publishedAt) },
-  { name: 'Key', class: 'stranger', cell: ({ key }) => excerpt(key ?? '–', shownCharacters.key) },
+  { name: 'Key', class: 'stranger key', cell: ({ key }) => excerpt(key ?? '–', shownCharacters.key) },
 ];
 
 function LastFailure({ reason }: Pick<UnsettledMessage, 'reason'>) {
