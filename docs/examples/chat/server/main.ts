@@ -9,7 +9,7 @@ import { startCluster } from './cluster.ts';
 import { writeConfig } from './config.ts';
 import { servePages } from './pages.ts';
 import { startProvider } from './provider.ts';
-import { workOnOrders } from './worker.ts';
+import { defineQueues, workOnOrders } from './worker.ts';
 
 const stop = new AbortController();
 const stopped = once(stop.signal, 'abort');
@@ -26,6 +26,7 @@ async function run(port: number): Promise<void> {
   // In production, give the worker and the provider tokens of their own, with only the scopes that they need.
   const backend = connect({ url: cluster.url, token: cluster.operatorToken });
   provider.refuse(async (principal) => (await backend.revocations({ id: principal })).total > 0);
+  await defineQueues(backend);
   const worker = workOnOrders(backend);
 
   console.log(

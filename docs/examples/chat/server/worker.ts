@@ -13,13 +13,17 @@ import {
 
 const steps = ['Checking the stock', 'Packing', 'Printing the label'];
 
+/** A second group that gets every order, so users see theirs while it still waits to be shipped. */
+const listQueue = 'order-lists';
+
+export function defineQueues(grapevine: Grapevine): Promise<void> {
+  return grapevine.queue(listQueue).define({ topics: [orderQueue] });
+}
+
 /** Lists and ships orders until the client is closed. Any number of processes can do this at the same time. */
 export async function workOnOrders(grapevine: Grapevine): Promise<void> {
-  // A second group gets every order too, so users see theirs while it still waits to be shipped.
-  const lists = grapevine.queue('order-lists');
-  await lists.define({ topics: [orderQueue] });
   await Promise.all([
-    lists.work((job) => addToList(grapevine, job)),
+    grapevine.queue(listQueue).work((job) => addToList(grapevine, job)),
     grapevine.queue(orderQueue).work(ship, { concurrency: 10 }),
   ]);
 }
