@@ -19,7 +19,7 @@ const timeoutMs = 900_000;
 
 // Hundreds of processes load the same modules: compiled once for all of them.
 process.env['NODE_COMPILE_CACHE'] ??= join(root, 'node_modules/.cache/compile');
-// Reading the system's certificate authorities would add a tenth to each start. Tests bring their own.
+// Reading the system's certificate authorities would slow down each start. Tests bring their own.
 process.env['NODE_USE_SYSTEM_CA'] ??= '0';
 
 const { values, positionals: filters } = parseArgs({ options: { long: { type: 'boolean' } }, allowPositionals: true });

@@ -6,10 +6,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { after, before, describe, test } from 'node:test';
-import { fileURLToPath } from 'node:url';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/origin-log.ts';
 import { open } from 'lmdb';
+import { checkoutProgram } from '../../bin/package/checkout-programs.ts';
 import { checkData, type FsckReport, fsck } from './fsck.ts';
 import { Problems } from './integrity/fsck/problems.ts';
 import { rebuildFolder } from './integrity/fsck/rebuild-folder.ts';
@@ -28,7 +28,7 @@ const pageBytes = 4096;
 /** The first two pages say where everything else is. They are excluded, because one of them is an older state. */
 const firstPage = 2;
 const marker = 'the body that will be damaged';
-const main = fileURLToPath(new URL('fsck-main.ts', import.meta.url));
+const main = checkoutProgram('cluster-node/src/fsck-main');
 
 /** Two origins with every kind of record. */
 function sampleSegments(): CheckedSegment[] {
