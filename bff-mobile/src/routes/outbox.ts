@@ -113,9 +113,10 @@ export const outboxEndpoints = [
   }),
 ];
 
-function slotOf(input: unknown, index: number): Slot {
+/** An error does not name the item's position: its result has that, and callers of the library never see the requests. */
+function slotOf(input: unknown): Slot {
   try {
-    return { item: parseInput(outboxItemSchema, input, `items.${index}`, codeOf) };
+    return { item: parseInput(outboxItemSchema, input, 'message', codeOf) };
   } catch (error) {
     return { rejected: errorResult(keyOf(input), error) };
   }

@@ -168,6 +168,7 @@ test('an error that no retry can solve is thrown with its code', async () => {
   using grapevine = client();
   const hasCode = (code: string) => (error: unknown) => error instanceof GrapevineError && error.code === code;
   await assert.rejects(grapevine.publish('not a topic', 'x'), hasCode('INVALID_TOPIC'));
+  await assert.rejects(grapevine.publish('not a topic', 'x'), { message: /^message: topic: / });
   await assert.rejects(grapevine.subscribe('not a topic').next(), hasCode('INVALID_TOPIC'));
   using stranger = client(cluster.gateway, 'not-a-token');
   await assert.rejects(stranger.messages('sdk/orders'), hasCode('UNAUTHENTICATED'));
