@@ -170,7 +170,7 @@ test('a fork is red, leads to the first entry that differs and both signatures, 
   await screen.picture('fork');
   await screen.page.getByRole('button', { name: 'Keep this history, set that of node-1 aside…' }).click();
   const dialog = screen.page.getByRole('dialog', { name: 'Keep the history of node-2?' });
-  await dialog.getByText('It would be set aside').waitFor();
+  await dialog.getByText('That of node-2 would replace').waitFor();
   await screen.picture('repair');
   await dialog.getByRole('button', { name: 'Set the history of node-1 aside' }).click();
   await dialog.getByText('node-1 has the history of node-2 now.').waitFor();

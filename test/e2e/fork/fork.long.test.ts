@@ -72,7 +72,7 @@ test('a node that wrote alone after a restored backup reports its fork, continue
 
     const planned = await grapevine('repair', 'node-1', '--adopt', 'node-2', '--dry-run', '--data-dir', dataDir);
     assert.equal(planned.ending, 1, planned.stderr);
-    assert.match(planned.stdout, /It would be set aside and replaced by the branch of node-2/);
+    assert.match(planned.stdout, /That of node-2 would replace this node’s own/);
     const adopted = await grapevine('repair', 'node-1', '--adopt', 'node-2', '--yes', '--data-dir', dataDir);
     assert.equal(adopted.ending, 0, adopted.stdout + adopted.stderr);
     assert.match(adopted.stdout, /the history of 1 log was replaced/);

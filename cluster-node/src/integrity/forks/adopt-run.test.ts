@@ -236,7 +236,7 @@ describe('adopting the other branch of a forked log', () => {
     assert.match(whyNot(silent), /does not have this segment/);
     for (const refused of [unsigned, early, stray, garbage]) assert.match(whyNot(refused), /sent an invalid segment/);
     assert.match(whyNot(await adopt({ ownOrigin: alice })), /moving to a new origin/);
-    assert.match(whyNot(await adopt({}, true)), /^It would be set aside and replaced by the branch of node-2/);
+    assert.match(whyNot(await adopt({}, true)), /^That of node-2 would replace this node’s own/);
     assert.deepEqual(contents(store), before);
     assert.throws(() => readdirSync(join(folder, 'set-aside')), { code: 'ENOENT' });
   });

@@ -79,7 +79,7 @@ export class AdoptRun implements RepairTask {
     const { origin, adopt, dryRun } = this.#request;
     const forks = await this.#parts.compareWith(adopt);
     const chosen = forks.filter((fork) => origin === undefined || fork.origin === origin);
-    const why = dryRun ? `It would be set aside and replaced by the branch of ${adopt}.` : 'Not tried yet.';
+    const why = dryRun ? `That of ${adopt} would replace this node’s own.` : 'Not tried yet.';
     this.#logs = chosen.map((fork) => ({ fork, why, setAside: undefined }));
     for (const log of this.#logs) {
       if (!dryRun && !this.#stop.aborted) await this.#tryAdopt(log);
