@@ -149,3 +149,14 @@ test('mistakes in the YAML of the file and of variables are reported with their 
   }
   assert.equal(checkConfig({ environment: { GRAPEVINE_NODE__DATA_DIR: '@data' } }).config?.node.dataDir, '@data');
 });
+
+test('a problem is placed at the variable that caused it, also above or below the option that it names', () => {
+  const placesOf = (text: string, environment) =>
+    checkConfig({ file: 'g.yaml', text, environment }).problems.map(({ place }) => place);
+  const text = 'gateway:\n  port: 1\n';
+  for (const variable of ['GRAPEVINE_GATWAY__PORT', 'GRAPEVINE_GATEWAY__CACH__MAX_BYTES', 'GRAPEVINE_GATEWAY__CACHE']) {
+    assert.deepEqual(placesOf(text, { [variable]: '{maxBytse: 1}' }), [variable]);
+  }
+  assert.deepEqual(placesOf('\ngatway: {}\n', { GRAPEVINE_GATWAY__PORT: '1' }), ['g.yaml:2:1']);
+  assert.deepEqual(placesOf('gateway: {prot: 1}\n', { GRAPEVINE_GATEWAY__PORT: '1' }), ['g.yaml:1:11']);
+});

@@ -93,8 +93,12 @@ function placeIn(
   overrides: ReadonlyMap<string, string>,
   path: readonly PropertyKey[],
 ): string {
-  const variable = overrides.get(path.map(String).join('.'));
-  if (variable !== undefined) return variable;
+  const option = `${path.map(String).join('.')}.`;
+  const isInFile = yaml.document.hasIn(path);
+  for (const [overridden, variable] of overrides) {
+    // A variable sets everything below its path, and creates the sections above it that the file lacks.
+    if (option.startsWith(`${overridden}.`) || (!isInFile && overridden.startsWith(option))) return variable;
+  }
   if (file === undefined) return 'configuration';
   const { line, column } = yaml.positionOf(offsetOf(yaml.document.contents, path) ?? 0);
   return `${file}:${line}:${column}`;
