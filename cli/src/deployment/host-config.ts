@@ -17,6 +17,8 @@ const sections: Readonly<Record<Role, readonly string[]>> = {
 
 const introduction = ` Written by \`grapevine init\`. Your changes are kept: later runs only update the addresses of other hosts.
  Paths are relative to this folder if a service is started with it, as in \`grapevine node --config FOLDER\`.`;
+/** A running gateway rejects a file that is the beginning of the one before, as it would be after the removal of its last cell or BFF. */
+const lastLine = ' `grapevine init` ends the file with a comment, so that it never looks cut off.';
 
 /** The certificate of the host, and the authority that issued those of all hosts. */
 const tls = { certFile: 'tls.pem', keyFile: 'tls.key', caFile: 'ca.pem' };
@@ -57,6 +59,7 @@ export class HostConfig {
     this.#text = text;
     this.#document = text === undefined ? new Document({}) : parseYaml(text).document;
     if (text === undefined) this.#document.commentBefore = introduction;
+    this.#document.comment ??= lastLine;
   }
 
   get text(): string {
