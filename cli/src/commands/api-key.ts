@@ -4,6 +4,7 @@ import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import { type Command, InvalidArgumentError } from 'commander';
 import { addDataDirOption, type DataDirOptions, dataDirOf } from '../calls/target.ts';
 import type { Context } from '../context.ts';
+import { readGatewayCells, warnOfUnknownCell } from '../deployment/gateway-cells.ts';
 import { addApiKeyEntry } from '../files/key-files.ts';
 import { apiKeysFile } from '../supervisor/plan.ts';
 import { parseDuration } from '../terminal/duration.ts';
@@ -54,7 +55,9 @@ Examples:
       rate,
       expires,
     };
-    await addApiKeyEntry(apiKeysFile(dataDirOf(context, options)), entry);
+    const dataDir = dataDirOf(context, options);
+    await addApiKeyEntry(apiKeysFile(dataDir), entry);
+    warnOfUnknownCell(context, readGatewayCells(context, dataDir), cell);
     const output = options.json === true ? JSON.stringify({ key, id, expires: expires ?? null }) : key;
     context.stdout.write(`${output}\n`);
   });

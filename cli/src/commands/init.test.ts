@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { checkConfig, loadConfig } from '@grapevine/shared/config/load.ts';
 import type { Config } from '@grapevine/shared/config/schema.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
+import { decodeJwt } from 'jose';
 import { z } from 'zod';
 import { runCommand } from './command.fixture.ts';
 
@@ -224,4 +225,42 @@ test('an existing cluster becomes the default cell, and keeps its keys', async (
   await init(out, '--cell', 'us', '--nodes', 'b.test');
   const { eu, us } = configOf(out, 'g.test').gateway.cells;
   assert.deepEqual([eu.default, eu.upstreams.web, us.default], [true, ['https://a.test:8081'], false]);
+});
+
+test('a file without its last cell is not the beginning of the one before, which gateways would reject', async () => {
+  for (const isFromEarlierRelease of [false, true]) {
+    await using folder = await temporaryFolder();
+    const [out, file] = [folder.path, `${folder.path}/g.test/grapevine.yaml`];
+    await init(out, '--cell', 'eu', '--nodes', 'a.test', '--gateways', 'g.test');
+    await init(out, '--cell', 'us', '--nodes', 'b.test');
+    if (isFromEarlierRelease) await writeFile(file, (await readFile(file, 'utf8')).replace(/\n#.*\n$/, ''));
+    const before = await readFile(file, 'utf8');
+    await rm(`${out}/b.test`, { recursive: true });
+    await init(out);
+    assert.deepEqual(Object.keys(configOf(out, 'g.test').gateway.cells), ['eu']);
+    assert.ok(!before.startsWith(await readFile(file, 'utf8')));
+  }
+});
+
+test('token and api-key warn of a credential that fits no cell of the deployment', async () => {
+  await using folder = await temporaryFolder();
+  const [out, file] = [folder.path, `${folder.path}/g.test/grapevine.yaml`];
+  await init(out, '--cell', 'eu', '--nodes', 'a.test', '--gateways', 'g.test');
+  const run = (command: string, ...flags: string[]) => runCommand([command, '--data-dir', out, ...flags]);
+  for (const command of ['token', 'api-key']) {
+    const { code, stdout, stderr } = await run(command, '--cell', 'ue');
+    assert.deepEqual([code, stdout.split('\n').length], [0, 2]);
+    assert.match(stderr, /^grapevine: warning: .* no cell ue, .* one of eu\.\n$/);
+    assert.match((await run(command)).stderr, /no default cell/);
+    assert.equal((await run(command, '--cell', 'eu')).stderr, '');
+  }
+  const options = '  cellClaim: org\n  cells:\n    eu:\n      default: true\n      claimValues: [acme]\n';
+  await writeFile(file, (await readFile(file, 'utf8')).replace('  cells:\n    eu:\n', options));
+  assert.equal((await run('token')).stderr, '');
+  assert.equal((await run('token', '--claim', 'org=acme')).stderr, '');
+  assert.match((await run('token', '--claim', 'org=acne')).stderr, /no cell acne/);
+  const { stdout, stderr } = await run('token', '--cell', 'acme');
+  assert.deepEqual([decodeJwt(stdout.trim()).org, stderr], ['acme', '']);
+  await writeFile(file, 'gateway: [');
+  assert.equal((await run('token', '--cell', 'eu')).code, 0);
 });

@@ -4,6 +4,7 @@ import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { addDataDirOption, type DataDirOptions, dataDirOf } from '../calls/target.ts';
 import type { Context } from '../context.ts';
+import { readGatewayCells, warnOfUnknownCell } from '../deployment/gateway-cells.ts';
 import { secretsDir } from '../supervisor/plan.ts';
 import { parseDuration } from '../terminal/duration.ts';
 import { addPrincipalOptions, type PrincipalOptions } from '../tokens/principal-options.ts';
@@ -41,11 +42,14 @@ Examples:
     );
   addDataDirOption(command);
   command.action(async (options: TokenOptions) => {
-    const { auth, cellClaim } = loadConfig({ file: options.config, environment: context.host.env }).gateway;
-    const { issuer, audience } = auth;
-    const key = await readTokenKey(secretsDir(dataDirOf(context, options)), options.alg);
+    const dataDir = dataDirOf(context, options);
+    const { gateway } = loadConfig({ file: options.config, environment: context.host.env });
+    const { issuer, audience } = gateway.auth;
+    const cells = (options.config === undefined ? readGatewayCells(context, dataDir) : undefined) ?? gateway;
+    const key = await readTokenKey(secretsDir(dataDir), options.alg);
     const { subject, scope, ownScope = [], claim, cell, ttl, alg } = options;
-    const others = { ...claim, ...(cell && { [cellClaim]: cell }) };
+    const others = { ...claim, ...(cell && { [cells.cellClaim]: cell }) };
+    warnOfUnknownCell(context, cells, others[cells.cellClaim]);
     const claims = { subject, scopes: [...scope, ...ownScope], ttlSeconds: ttl, issuer, audience, others };
     const token = await signToken(claims, alg, key, systemClock, systemRandom);
     context.stdout.write(`${options.json === true ? JSON.stringify({ token, expiresInSeconds: ttl }) : token}\n`);
