@@ -8,7 +8,7 @@ import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { CertificateAuthority } from '@grapevine/test/fixtures/certificates.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
-import { sendJson } from './commands/command.fixture.ts';
+import { runCommand, sendJson } from './commands/command.fixture.ts';
 
 const entry = join(import.meta.dirname, '../../bin/grapevine.js');
 
@@ -31,4 +31,16 @@ test('trusts the authorities that the system trusts', async (t) => {
     env,
   });
   assert.equal(stdout, `${published.id}\n`);
+});
+
+test('a certificate that is not trusted is named as the reason', async (t) => {
+  await using folder = await temporaryFolder();
+  const { certFile, keyFile } = new CertificateAuthority(folder.path, 'company').issue('gateway');
+  const server = createServer({ cert: readFileSync(certFile), key: readFileSync(keyFile) });
+  t.after(() => server.close());
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const url = `https://127.0.0.1:${server.address().port}`;
+  const { stderr } = await runCommand(['status', '--url', url, '--token', 'a']);
+  assert.match(stderr, /certificate of the gateway at .* NODE_EXTRA_CA_CERTS/);
+  assert.doesNotMatch(stderr, /grapevine up/);
 });

@@ -8,6 +8,15 @@ import { exitCodes } from '../exit-codes.ts';
 /** Errors of a connection that was open, so that the request may have arrived. */
 const closedCodes: ReadonlySet<string | undefined> = new Set(['UND_ERR_SOCKET', 'ECONNRESET']);
 
+/** OpenSSL's errors for a certificate whose authority is not trusted. */
+const untrustedCodes: ReadonlySet<string | undefined> = new Set([
+  'DEPTH_ZERO_SELF_SIGNED_CERT',
+  'SELF_SIGNED_CERT_IN_CHAIN',
+  'UNABLE_TO_GET_ISSUER_CERT',
+  'UNABLE_TO_GET_ISSUER_CERT_LOCALLY',
+  'UNABLE_TO_VERIFY_LEAF_SIGNATURE',
+]);
+
 /** Errors that say that the cluster or a part of it cannot be reached. */
 const unreachableCodes: ReadonlySet<ErrorCode> = new Set([
   'UNAVAILABLE',
@@ -53,11 +62,21 @@ function transportErrorForUser({ failure, url, status, cause }: TransportError, 
   const reason = failure === 'timeout' ? 'The operation was aborted due to timeout' : message;
   return new CommandError(
     failure === 'no response' && !closedCodes.has(code)
-      ? `cannot reach the gateway at ${gateway} (${reason}); start it with \`grapevine up\`, or select another one with --url.`
+      ? describeNoConnection(gateway, code, reason)
       : `no complete response from the gateway at ${gateway} (${reason}); the request may have succeeded.`,
     exitCodes.unreachable,
     { cause },
   );
+}
+
+function describeNoConnection(gateway: string, code: string | undefined, reason: string): string {
+  const rejected = `cannot accept the certificate of the gateway at ${gateway} (${reason})`;
+  if (untrustedCodes.has(code)) {
+    return `${rejected}; set NODE_EXTRA_CA_CERTS to the file of its authority, or of the certificate if it is self-signed.`;
+  }
+  if (code === 'ERR_TLS_CERT_ALTNAME_INVALID') return `${rejected}; use one of its names in --url.`;
+  if (code?.includes('CERT') === true) return `${rejected}; replace it in gateway.tls.`;
+  return `cannot reach the gateway at ${gateway} (${reason}); start it with \`grapevine up\`, or select another one with --url.`;
 }
 
 /** Returns the exit code for `error`. */
