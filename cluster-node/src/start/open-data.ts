@@ -47,7 +47,13 @@ export async function openData({ config, logger, metrics, opened }: Startup): Pr
   if (archive === undefined) return { ...identity, store, disk, bodies: localBodies, archived: undefined };
   opened.defer(() => archive.close());
   await archive.check();
-  const reader = new ArchiveReader({ archive, data: store.log.flushed, hash: nodeTreeHash });
+  const reader = new ArchiveReader({
+    archive,
+    data: store.log.flushed,
+    hash: nodeTreeHash,
+    clock: systemClock,
+    logger,
+  });
   store.log.restoreWith((segment) => reader.segment(segment));
   return { ...identity, store, disk, bodies: reader, archived: { archive, reader } };
 }

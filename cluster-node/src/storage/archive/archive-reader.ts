@@ -1,5 +1,7 @@
 import { decodeEntry } from '@grapevine/shared/log/entry.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Logger } from 'pino';
 import type { ArchivedRecord } from '../../replication/wire/archived-record.ts';
 import type { Segment } from '../../replication/wire/segment.ts';
 import { encodeStoredSegment } from '../store/archived-segment.ts';
@@ -19,6 +21,8 @@ const maxFetches = 4;
 const maxWaiting = 4_096;
 /** Size of the cache in bytes. Readers of a topic need the same objects for several pages. */
 const maxCachedBytes = 32 * 1024 * 1024;
+/** Milliseconds between two log lines about failed reads. During an outage, every read of an old message fails. */
+const logEveryMs = 60_000;
 
 interface Cached {
   readonly segments: Segments;
@@ -29,6 +33,8 @@ export interface ArchiveReaderParts {
   readonly archive: Pick<Archive, 'get'>;
   readonly data: KeyValueReader;
   readonly hash: TreeHash;
+  readonly clock: Clock;
+  readonly logger: Logger;
 }
 
 /** Reads archived bodies and verifies them against the hashes that stayed on the node. */
@@ -42,6 +48,7 @@ export class ArchiveReader implements Bodies {
   readonly #fetches = new Map<string, Promise<Segments>>();
   readonly #waiting: (() => void)[] = [];
   #running = 0;
+  #loggedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: ArchiveReaderParts) {
     this.#parts = parts;
@@ -126,7 +133,16 @@ export class ArchiveReader implements Bodies {
     this.counts.refused += 1;
     // The archive may have a correct copy next time.
     this.clear();
-    throw archiveFailure(`it lacks entry ${local.origin}/${seq} or has other bytes for it`);
+    const failure = archiveFailure(`it lacks entry ${local.origin}/${seq} or has other bytes for it`);
+    this.#logFailure(failure);
+    throw failure;
+  }
+
+  #logFailure(error: unknown): void {
+    const { clock, logger } = this.#parts;
+    if (clock.monotonicMs() - this.#loggedAtMs < logEveryMs) return;
+    this.#loggedAtMs = clock.monotonicMs();
+    logger.warn({ reason: error instanceof Error ? error.message : String(error) }, 'reading from the archive failed');
   }
 
   /** Returns undefined if the object of a segment is not in memory or cannot be used. The caller tries again later. */
@@ -166,6 +182,7 @@ export class ArchiveReader implements Bodies {
     const fetched = this.#inTurn(() => this.#get(name))
       .catch((error: unknown) => {
         this.counts.failures += 1;
+        this.#logFailure(error);
         throw error;
       })
       .finally(() => this.#fetches.delete(name));

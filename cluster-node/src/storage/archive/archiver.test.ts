@@ -27,7 +27,9 @@ async function openNode({ archive = new MemoryArchive(), work = noWork, usedByte
   const clock = new ManualClock();
   const { log, disk } = await MemoryLogStore.open(nodeTreeHash);
   const own = new OriginLog('own');
-  const reader = new ArchiveReader({ archive, data: log.flushed, hash: nodeTreeHash });
+  const warnings = [];
+  const logger = { warn: ({ reason }) => warnings.push(reason) };
+  const reader = new ArchiveReader({ archive, data: log.flushed, hash: nodeTreeHash, clock, logger });
   log.restoreWith((segment) => reader.segment(segment));
   const parts = {
     archive,
@@ -46,7 +48,7 @@ async function openNode({ archive = new MemoryArchive(), work = noWork, usedByte
   const run = async () => {
     while (await archiver.step());
   };
-  return { clock, log, disk, own, reader, archiver, archive, run, parts };
+  return { clock, log, disk, own, reader, archiver, archive, run, parts, warnings };
 }
 
 const page = (log) => log.views.page({ topic: 'news', limit: 1_000, direction: 'forward' }).items;
@@ -119,6 +121,24 @@ describe('archiving', () => {
     await assert.rejects(reader.complete(items), { code: 'ARCHIVE_UNAVAILABLE' });
     for (const [name, object] of objects) archive.objects.set(name, object);
     assert.deepEqual(await reader.complete(items), before);
+  });
+
+  test('logs why reads fail, once a minute', async () => {
+    const node = await openNode();
+    const { log, reader, archive, run, clock, warnings } = node;
+    await fill(node);
+    await run();
+    const read = () => assert.rejects(reader.complete(page(log).slice(0, 1)));
+    archive.isDown = true;
+    await read();
+    await read();
+    assert.deepEqual(warnings, ['The archive cannot be used now: a test has stopped it.']);
+    archive.isDown = false;
+    for (const { bytes } of archive.objects.values()) bytes[5_000] ^= 1;
+    clock.advance(60_000);
+    await assert.rejects(reader.complete(page(log)));
+    assert.equal(warnings.length, 2);
+    assert.match(warnings[1], /has other bytes/);
   });
 
   test('erases messages from the archive, too', async () => {

@@ -34,6 +34,7 @@ type OpenNode = () => ReturnType<typeof nodeWithOneBlock>;
 
 export async function nodeWithOneBlock({ relay, archive, contents }: Engine) {
   const clock = new ManualClock();
+  const logger = createLogger({ name: 'test', level: 'silent' });
   const { log } = await MemoryLogStore.open(hash);
   const own = new OriginLog('own');
   await log.commit([own.segment(bodies.map((body) => ({ body })))]);
@@ -46,7 +47,7 @@ export async function nodeWithOneBlock({ relay, archive, contents }: Engine) {
     work: noWork,
     hash,
     clock,
-    logger: createLogger({ name: 'test', level: 'silent' }),
+    logger,
     onDamage: (damage) => assert.fail(damage),
     onErased: () => undefined,
   });
@@ -69,7 +70,7 @@ export async function nodeWithOneBlock({ relay, archive, contents }: Engine) {
     removeOrphans: () => removeOrphans({ archive, data: log.flushed, hash, clock }, new AbortController().signal),
     async read() {
       const { items } = log.views.page({ topic: 'news', limit: 1_000, direction: 'forward' });
-      const reader = new ArchiveReader({ archive, data: log.flushed, hash });
+      const reader = new ArchiveReader({ archive, data: log.flushed, hash, clock, logger });
       const found = await eventually('the bodies can be read', () => reader.complete(items));
       assert.equal(reader.counts.objects, 1);
       return found.map(({ entry }) => Buffer.from(entry.body).toString());
