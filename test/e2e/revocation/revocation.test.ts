@@ -61,6 +61,12 @@ test('a ban ends open streams and covers the tokens up to its second, also cache
   );
 });
 
+test('a ban also covers API keys that are created later', async () => {
+  await clientWith(moderator).revoke({ subject: 'importer' });
+  const { stdout } = await grapevine('api-key', '--subject', 'importer', '--data-dir', dataDir);
+  await untilRevoked(stdout.trim());
+});
+
 test('REST revokes a token without jti until it expires, and no other of its principal', async () => {
   const exp = Math.floor(Date.now() / 1_000) + 600;
   const [leaked, other] = await Promise.all([0, 1].map((n) => tokenOf(dataDir, 'ada', { jti: undefined, exp, n })));
