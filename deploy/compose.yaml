@@ -43,6 +43,7 @@ services:
   bff-web:
     <<: *bff
     command: [bff-web, --config, /etc/grapevine]
+    environment: {GRAPEVINE_BFF_WEB__GATEWAY_METRICS: 'http://gateway:9080/metrics'}
   bff-mobile:
     <<: *bff
     command: [bff-mobile, --config, /etc/grapevine]
@@ -52,6 +53,8 @@ services:
   gateway:
     <<: *service
     command: [gateway, --config, /etc/grapevine]
+    # For the console's charts. The admin listener has no login: do not publish its port, or let untrusted containers join this network.
+    environment: {GRAPEVINE_GATEWAY__ADMIN_HOST: 0.0.0.0}
     # Without TLS, tokens must not leave this machine.
     ports: ['${GRAPEVINE_LISTEN:-127.0.0.1:8080}:8080']
     configs: *configs

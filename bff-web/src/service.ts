@@ -4,6 +4,7 @@ import type { StartedService } from '@grapevine/shared/process/run-service.ts';
 import type { Logger } from 'pino';
 import { FigureRing } from './history/figures.ts';
 import { GatewayMetrics } from './history/gateway-metrics.ts';
+import { openGatewayUrls } from './history/gateway-urls.ts';
 import { Sampler } from './history/sampler.ts';
 import { startWebServer } from './server.ts';
 
@@ -17,7 +18,8 @@ export async function startWebService(config: Config, logger: Logger): Promise<S
   const changes = cluster.followChanges();
   opened.defer(() => changes.stop());
   const figures = new FigureRing();
-  const gateways = new GatewayMetrics([config.bffWeb.gatewayMetrics ?? []].flat(), clock, config.cell);
+  const gatewayUrls = await openGatewayUrls(config.bffWeb.gatewayMetrics, logger, opened);
+  const gateways = new GatewayMetrics(gatewayUrls, clock, config.cell);
   const sampler = new Sampler({ cluster, gateways, clock, ring: figures });
   opened.defer(() => sampler.stop());
   const server = { ...bff, figures, gateways, changes, logger, config: config.bffWeb };

@@ -82,7 +82,7 @@ export async function startWeb(
       cluster: client,
       presence,
       figures,
-      gateways: new GatewayMetrics([], systemClock),
+      gateways: new GatewayMetrics(() => [], systemClock),
       changes,
       verifier: new IdentityVerifier(edgeKeys, 'bff', systemClock),
       clock: systemClock,

@@ -1,5 +1,5 @@
-# Lets Prometheus in the namespace `monitoring` read the gateways' metrics. They are on the admin listener, which has no login: without a
-# network plugin that enforces policies, every pod could purge the cache.
+# Lets bff-web, and Prometheus in the namespace `monitoring`, read the gateways' metrics. They are on the admin listener, which has no login:
+# without a network plugin that enforces policies, every pod could purge the cache.
 apiVersion: v1
 kind: Service
 metadata:
@@ -23,4 +23,6 @@ spec:
     - from:
         - namespaceSelector:
             matchLabels: {kubernetes.io/metadata.name: monitoring}
+        - podSelector:
+            matchLabels: {app.kubernetes.io/name: grapevine, app.kubernetes.io/component: bff-web}
       ports: [{port: 9080}]

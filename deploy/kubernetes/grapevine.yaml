@@ -12,6 +12,8 @@ node:
 
 bffWeb:
   mode: production
+  # With gateway-metrics.yaml:
+  # gatewayMetrics: {kind: dns, name: gateway-metrics, port: 9080, intervalMs: 5000}
   seeds: ['http://nodes:7101']
 
 bffMobile:
@@ -22,6 +24,8 @@ bffService:
 
 gateway:
   healthPath: /healthz
+  # With gateway-metrics.yaml:
+  # adminHost: 0.0.0.0
   # More instances instead of more processes: each gets its own processor, and one is restarted while the others work.
   workers: 1
   auth:

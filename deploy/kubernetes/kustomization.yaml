@@ -11,7 +11,7 @@ resources:
   # If grapevine.yaml has endpoints for webhooks, or routes for the bridge.
   # - webhooks.yaml
   # - bridge.yaml
-  # For Prometheus, together with `gateway.adminHost: 0.0.0.0` in grapevine.yaml.
+  # For Prometheus and the console's charts, together with `adminHost` and `gatewayMetrics` in grapevine.yaml.
   # - gateway-metrics.yaml
 configMapGenerator:
   - name: grapevine

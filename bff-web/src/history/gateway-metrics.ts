@@ -12,14 +12,14 @@ const reuseMs = 1_000;
 
 /** Reads the metrics of all gateways, and of the BFFs that they know. */
 export class GatewayMetrics {
-  readonly #urls: readonly string[];
+  readonly #urls: () => readonly string[];
   readonly #clock: Clock;
   readonly #cell: string | undefined;
   readonly #subscribers = new WeakMap<ServiceReport, Promise<number | null>>();
   #last: { readonly atMs: number; readonly services: Promise<readonly ServiceReport[]> } | undefined;
 
-  /** `urls` are the metrics endpoints. With `cell`, the requests and BFFs of other cells are left out. */
-  constructor(urls: readonly string[], clock: Clock, cell?: string) {
+  /** `urls` returns the metrics endpoints. With `cell`, the requests and BFFs of other cells are left out. */
+  constructor(urls: () => readonly string[], clock: Clock, cell?: string) {
     this.#urls = urls;
     this.#clock = clock;
     this.#cell = cell;
@@ -29,7 +29,7 @@ export class GatewayMetrics {
   async scrape(signal?: AbortSignal): Promise<ProcessScrape[]> {
     const timeout = AbortSignal.timeout(scrapeMs);
     const limited = signal === undefined ? timeout : AbortSignal.any([signal, timeout]);
-    const scrapes = this.#urls.map(async (process) => {
+    const scrapes = this.#urls().map(async (process) => {
       try {
         return [{ process, exposed: new Exposition(await fetchText(process, limited), this.#cell) }];
       } catch {
@@ -43,7 +43,8 @@ export class GatewayMetrics {
   services(): Promise<readonly ServiceReport[]> {
     const nowMs = this.#clock.monotonicMs();
     if (this.#last === undefined || nowMs - this.#last.atMs > reuseMs) {
-      const services = this.scrape().then((scrapes) => servicesIn(this.#urls, scrapes, this.#clock.wallMs()));
+      const urls = this.#urls();
+      const services = this.scrape().then((scrapes) => servicesIn(urls, scrapes, this.#clock.wallMs()));
       this.#last = { atMs: nowMs, services };
     }
     return this.#last.services;

@@ -11,7 +11,7 @@ it('samples once a minute, and every 5 s for a minute after the samples were rea
   const clock = new ManualClock(0);
   const ring = new FigureRing();
   const cluster = { nodeNames: () => [], members: () => Promise.reject(new Error('no node responds')) };
-  const sampler = new Sampler({ cluster, gateways: new GatewayMetrics([], clock), clock, ring });
+  const sampler = new Sampler({ cluster, gateways: new GatewayMetrics(() => [], clock), clock, ring });
   const pass = async (seconds: number) => {
     for (let second = 0; second < seconds; second++) {
       await nextTurn();

@@ -1,5 +1,4 @@
 import type { Config } from '@grapevine/shared/config/schema.ts';
-import type { TlsFiles } from '@grapevine/shared/http/mutual-tls.ts';
 import { CommandError } from '../command-error.ts';
 import { chooseVoters } from '../voters.ts';
 
@@ -241,7 +240,7 @@ function secretsSettings(dataDir: string): Record<string, string> {
 /**
  * Environment values are parsed as YAML. JSON is valid YAML, and its quoted strings are never parsed as another type.
  */
-function setting(value: string | number | readonly string[] | TlsFiles): string {
+function setting(value: string | number | object): string {
   return JSON.stringify(value);
 }
 

@@ -8,7 +8,7 @@ import { bridge } from './bridge-schema.ts';
 import { baseUrl, cellName, file, host, hostPort, largestRequestBytes, nodeHost, port, tls } from './fields.ts';
 import { gateway } from './gateway-schema.ts';
 import { presenceSchema } from './presence-schema.ts';
-import { registry } from './registry-schema.ts';
+import { dnsName, dnsQuestion, registry } from './registry-schema.ts';
 import { webhooks } from './webhooks-schema.ts';
 
 const log = z
@@ -333,7 +333,13 @@ const slowReaderMs = z
   );
 
 /** All of them are read every few seconds. */
-const maxGateways = 32;
+export const maxGateways = 32;
+
+const gatewaysInDns = z.strictObject({
+  ...dnsQuestion,
+  name: dnsName.describe('A DNS name with an A record for each gateway.'),
+  port: port.min(1).describe('Port of their admin listeners.'),
+});
 
 const bffWeb = z
   .strictObject({
@@ -357,10 +363,10 @@ const bffWeb = z
       .default(5_000)
       .describe('Maximum cost of a GraphQL document; one field of one item costs 1.'),
     gatewayMetrics: z
-      .union([baseUrl, z.array(baseUrl).max(maxGateways)])
+      .union([baseUrl, z.array(baseUrl).max(maxGateways), gatewaysInDns])
       .optional()
       .describe(
-        'Metrics endpoint of the gateway, such as http://127.0.0.1:9080/metrics, or a list with one for each gateway. The console then shows charts of the last 15 minutes; without it, only data of the nodes.',
+        'Metrics endpoint of the gateway, such as http://127.0.0.1:9080/metrics, a list with one for each gateway, or a DNS name of their admin listeners. The console then shows charts of the last 15 minutes; without it, only data of the nodes.',
       ),
     persistedOperationsFile: file
       .optional()
