@@ -27,8 +27,10 @@ function servicesHere(configFile: string | undefined): CreatePart {
   // Layers start one after the other, so that the first call to the layer below succeeds.
   let last: Promise<void> = Promise.resolve();
   const inTurn = (launch: () => Promise<void>): Promise<void> => {
-    last = last.then(launch);
-    return last;
+    const launched = last.then(launch);
+    // A service that is added later can fail without ending the cluster.
+    last = launched.catch(() => {});
+    return launched;
   };
   return (options) =>
     new InProcessPart({

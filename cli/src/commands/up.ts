@@ -89,7 +89,7 @@ Examples:
     };
     using stop = stopSignal(host);
     await runLocalCluster(
-      { nodes, basePort, dataDir, config, createPart, environment, ...deadlines, host },
+      { nodes, basePort, dataDir, config, configFile, createPart, environment, ...deadlines, host },
       observer,
       stop,
     );

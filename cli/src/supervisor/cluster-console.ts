@@ -17,8 +17,10 @@ export function textConsole(out: Output, program: string): ClusterObserver {
             `${event.name} ${event.how}; restarting in ${event.restartInMs} ms (pid was ${event.pid ?? '-'})`,
           ),
         );
-      } else if (event.restarted) {
-        line(paint.green(`${event.name} is ready again (pid ${event.pid})`));
+      } else if (event.type === 'failed') {
+        line(paint.yellow(`${event.name} is not running: ${event.reason}\nThe next change of the file tries again.`));
+      } else {
+        line(paint.green(`${event.name} is ready${event.restarted ? ' again' : ''} (pid ${event.pid})`));
       }
     },
     slowStart: ({ seconds, waitingFor }) => {

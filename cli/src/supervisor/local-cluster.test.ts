@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { readFile, rm, stat } from 'node:fs/promises';
+import { readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { afterEach, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { loadConfig } from '@grapevine/shared/config/load.ts';
@@ -25,7 +25,7 @@ afterEach(() => {
 async function start(
   dataDir: string,
   environment: Record<string, string> = {},
-  { program = process.execPath, startIdleMs = 60_000 } = {},
+  { program = process.execPath, startIdleMs = 60_000, configFile = undefined } = {},
 ) {
   const ready = Promise.withResolvers<ClusterFile>();
   const events: PartEvent[] = [];
@@ -45,6 +45,7 @@ async function start(
     basePort: await freeBasePort(2),
     dataDir,
     config: loadConfig({ environment: {} }),
+    configFile,
     createPart: childProcesses((service) => [program, standIn, service]),
     stopDeadlineMs: 1_000,
     startIdleMs,
@@ -96,6 +97,21 @@ test('starts all processes, writes cluster.json, restarts a killed process, and 
   assert.deepEqual(order.slice(1, 4).sort(), ['bff-mobile SIGTERM', 'bff-service SIGTERM', 'bff-web SIGTERM']);
   assert.deepEqual(order.slice(4).sort(), ['node-1 SIGTERM', 'node-2 SIGTERM']);
   assert.equal(await readClusterFile(folder.path), undefined);
+});
+
+test('the first route in the file starts the bridge, which stops before the gateway', async () => {
+  await using folder = await temporaryFolder();
+  const [configFile, journal] = [`${folder.path}/grapevine.yaml`, `${folder.path}/journal`];
+  await writeFile(configFile, '{}');
+  const cluster = await start(folder.path, { STAND_IN_JOURNAL: journal }, { configFile });
+  await cluster.ready;
+  await writeFile(configFile, 'bridge: {routes: {copy: {direction: out, topics: [a], to: {topic: b}}}}');
+  await until('cluster.json has the bridge', async () => {
+    return (await readClusterFile(folder.path))?.processes.some(({ name }) => name === 'bridge');
+  });
+  cluster.stop();
+  await cluster.ended;
+  assert.match(await readFile(journal, 'utf8'), /^bridge SIGTERM\ngateway SIGTERM\n/);
 });
 
 test('a second cluster cannot use the data folder of a running one', async () => {

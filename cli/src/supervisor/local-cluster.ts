@@ -1,8 +1,10 @@
 import { constants } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
+import { loadConfig } from '@grapevine/shared/config/load.ts';
 import type { Config } from '@grapevine/shared/config/schema.ts';
 import { ignoreInGit } from '@grapevine/shared/files/ignore-in-git.ts';
 import { makeFolder } from '@grapevine/shared/files/make-folder.ts';
+import { WatchedFiles } from '@grapevine/shared/files/watched-files.ts';
 import { directFetch } from '@grapevine/shared/http/direct-fetch.ts';
 import { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
 import { type GrantedScope, scopes } from '@grapevine/shared/identity/scopes.ts';
@@ -31,6 +33,8 @@ export interface LocalClusterOptions {
   /** Absolute path. */
   readonly dataDir: string;
   readonly config: Config;
+  /** Absolute path of the file from which `config` was loaded. */
+  readonly configFile: string | undefined;
   readonly createPart: CreatePart;
   /** Environment of every part, in addition to the plan's. */
   readonly environment: Readonly<Record<string, string | undefined>>;
@@ -52,7 +56,7 @@ export interface ClusterObserver {
   stopped(): void;
 }
 
-/** The services log changes of their certificates themselves. */
+/** The services log changes of their certificates and their configuration themselves. */
 const silent = createLogger({ name: 'up', level: 'silent' });
 /**
  * Long enough that users do not need new tokens in the middle of their work. The tokens are stored only on this
@@ -118,6 +122,8 @@ async function supervise(
   await using opened = new AsyncDisposableStack();
   const tls = files === undefined ? undefined : await MutualTls.open({ files, logger: silent });
   opened.defer(() => tls?.stop());
+  const file = await watchConfig(options);
+  opened.defer(() => file?.stop());
   let isReady = false;
   const supervisor = new Supervisor({
     plan,
@@ -140,12 +146,21 @@ async function supervise(
   });
   const content = (): ClusterFile => describeCluster(plan, tokens, supervisor.processes());
   const record = new ClusterRecord(options.dataDir, content);
+  /** The first endpoint or route in the file needs a service that is not running yet. */
+  const startMissing = ({ webhooks, bridge }: Config): void => {
+    if (stop.aborted) return;
+    const { stages } = planCluster({ ...options, config: { ...options.config, webhooks, bridge } });
+    for (const part of stages.flat()) void supervisor.add(part);
+  };
   try {
     await Promise.race([supervisor.start(), aborted(stop)]);
     if (!stop.aborted) {
       isReady = true;
       await record.update();
       observer.ready(content());
+      // The file may have changed during the start.
+      startMissing(file?.value ?? options.config);
+      file?.onChange(startMissing);
       await aborted(stop);
     }
     observer.stopping();
@@ -155,6 +170,15 @@ async function supervise(
     removeProcessRecord(options.dataDir);
   }
   observer.stopped();
+}
+
+async function watchConfig({
+  configFile,
+  environment,
+}: LocalClusterOptions): Promise<WatchedFiles<Config> | undefined> {
+  if (configFile === undefined) return undefined;
+  const parse = (): Config => loadConfig({ file: configFile, environment });
+  return WatchedFiles.open({ what: 'configuration file', paths: [configFile], parse, logger: silent });
 }
 
 /** Writes `cluster.json`, one version after the other, so that an older one never replaces a newer one. */

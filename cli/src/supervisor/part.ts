@@ -22,6 +22,8 @@ export interface Part {
 /** A change of a part's state after its start, for the console and for `cluster.json`. */
 export type PartEvent =
   | { readonly type: 'ready'; readonly name: string; readonly pid: number; readonly restarted: boolean }
+  /** A part that was added to a running cluster could not start. */
+  | { readonly type: 'failed'; readonly name: string; readonly reason: string }
   | {
       readonly type: 'exited';
       readonly name: string;

@@ -5,7 +5,7 @@ import { CommandError } from '../command-error.ts';
 import type { ClusterFile } from '../files/cluster-file.ts';
 import { boundLog } from './log-file.ts';
 import type { CreatePart, Part, PartEvent } from './part.ts';
-import type { ClusterPlan } from './plan.ts';
+import type { ClusterPlan, ProcessPlan } from './plan.ts';
 import { readProcessStat } from './process-stat.ts';
 import { checkIntervalMs, type StartingProcess, StartProgress } from './start-progress.ts';
 
@@ -53,26 +53,14 @@ const logCheckMs = 5_000;
 export class Supervisor {
   readonly #options: SupervisorOptions;
   readonly #stages: readonly (readonly Part[])[];
+  /** Parts that `add` has started. */
+  readonly #added = new Set<Part>();
   readonly #starting = new AbortController();
   #logTimer: NodeJS.Timeout | undefined;
 
   constructor(options: SupervisorOptions) {
     this.#options = options;
-    const { plan, logDir, createPart, environment, stopDeadlineMs, clock, fetch, onEvent, onSpawn } = options;
-    this.#stages = plan.stages.map((stage) =>
-      stage.map((part) =>
-        createPart({
-          plan: part,
-          environment: { ...environment, ...part.environment },
-          logFile: `${logDir}/${part.name}.log`,
-          stopDeadlineMs,
-          clock,
-          fetch,
-          onEvent,
-          onSpawn: () => onSpawn(this.#parts().flatMap(({ pid }) => pid ?? [])),
-        }),
-      ),
-    );
+    this.#stages = options.plan.stages.map((stage) => stage.map((plan) => this.#create(plan)));
   }
 
   /**
@@ -89,11 +77,26 @@ export class Supervisor {
     }
   }
 
+  /** Starts a process above all others, unless there is one with its name. Reports a failure as an event: the others keep running. */
+  async add(plan: ProcessPlan): Promise<void> {
+    if (this.#parts().some((part) => part.plan.name === plan.name)) return;
+    let part: Part | undefined;
+    try {
+      part = this.#create(plan);
+      this.#added.add(part);
+      await part.start();
+    } catch (error) {
+      if (part !== undefined) this.#added.delete(part);
+      this.#options.onEvent({ type: 'failed', name: plan.name, reason: (error as Error).message });
+    }
+  }
+
   /** Stops layer by layer, callers first, so that requests in flight can finish. */
   async stop(): Promise<void> {
     this.#starting.abort();
     clearInterval(this.#logTimer);
-    for (const stage of this.#stages.toReversed()) await Promise.all(stage.map((part) => part.stop()));
+    const stages = [...this.#stages, [...this.#added]];
+    for (const stage of stages.toReversed()) await Promise.all(stage.map((part) => part.stop()));
   }
 
   /** Returns the running processes, without those that wait for a restart. */
@@ -105,7 +108,21 @@ export class Supervisor {
   }
 
   #parts(): readonly Part[] {
-    return this.#stages.flat();
+    return [...this.#stages.flat(), ...this.#added];
+  }
+
+  #create(plan: ProcessPlan): Part {
+    const { logDir, createPart, environment, stopDeadlineMs, clock, fetch, onEvent, onSpawn } = this.#options;
+    return createPart({
+      plan,
+      environment: { ...environment, ...plan.environment },
+      logFile: `${logDir}/${plan.name}.log`,
+      stopDeadlineMs,
+      clock,
+      fetch,
+      onEvent,
+      onSpawn: () => onSpawn(this.#parts().flatMap(({ pid }) => pid ?? [])),
+    });
   }
 
   /** Rejects when the start has stopped making progress; never resolves. */
@@ -135,9 +152,9 @@ export class Supervisor {
   }
 
   async #boundLogs(): Promise<void> {
-    const { logDir, plan } = this.#options;
+    const { logDir } = this.#options;
     // If a log cannot be rotated (file removed, disk full), the next check retries it.
-    await Promise.allSettled(plan.stages.flat().map(({ name }) => boundLog(`${logDir}/${name}.log`)));
+    await Promise.allSettled(this.#parts().map(({ plan }) => boundLog(`${logDir}/${plan.name}.log`)));
   }
 }
 
