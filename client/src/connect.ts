@@ -50,6 +50,7 @@ import { Api, type ApiOptions, type CallOptions } from './transport/api.ts';
 import type { Session, SignInOptions, SignOutOptions } from './transport/cookie-session.ts';
 import { retryForMs, unlessAborted } from './transport/retry.ts';
 import { type SocketSource, Streams } from './transport/streams.ts';
+import { warnOfUnknown } from './unknown-options.ts';
 
 // biome-ignore lint/performance/noBarrelFile: this file is the package's entry, and users need the class to tell errors apart.
 export { type ErrorCode, GrapevineError } from './client-error.ts';
@@ -153,6 +154,7 @@ export class Grapevine {
   readonly #closing = new AbortController();
 
   constructor(options: ConnectOptions) {
+    warnOfUnknown(options, 'url', 'token', 'onConnection', 'fetch', 'WebSocket');
     this.#api = new Api(options);
     this.#reads = new OwnReads(this.#api.coverage);
     this.#streams = new Streams(this.#api, options.WebSocket);
@@ -190,6 +192,7 @@ export class Grapevine {
     messages: readonly Publication[],
     { signal, ...rest }: PublishAllOptions & Pick<PublishCallOptions, 'signal'> = {},
   ): Promise<readonly PublishResult[]> {
+    warnOfUnknown(rest, 'acks', 'requireAcks', 'inOrder');
     const drafts = await Promise.all(messages.map(({ topic, body, ...options }) => readDraft(topic, body, options)));
     await unlessAborted(this.#subscriptions.started(), signal);
     const results = await publishDrafts(this.#api, drafts, rest, this.#call(signal));
@@ -205,6 +208,7 @@ export class Grapevine {
    * at any node. Ends with the loop, or with `signal`. Also takes a pattern or a list: `subscribe('rooms/*', { filter: { author: 'ada' } })`.
    */
   subscribe<Body = unknown>(topics: Topics, options: SubscribeOptions = {}): Subscription<LiveMessage<Body>> {
+    warnOfUnknown(options, 'since', 'signal', 'filter', 'newestPerKey');
     return this.#subscriptions.messages<Body>(topics, options);
   }
 
@@ -213,11 +217,13 @@ export class Grapevine {
    * `for await (const { id } of grapevine.erasures('orders/eu')) hide(id);`
    */
   erasures(topics: Topics, options: Omit<SubscribeOptions, 'filter'> = {}): Subscription<Erasure> {
+    warnOfUnknown(options, 'since', 'signal', 'newestPerKey');
     return this.#subscriptions.erasures(topics, options);
   }
 
   /** A page of a topic. It includes everything that this client published before. With `filter: { key }`, it is the history of that key. */
   async messages<Body = unknown>(topic: string, { signal, ...selection }: PageOptions = {}): Promise<Page<Body>> {
+    warnOfUnknown(selection, 'first', 'after', 'last', 'before', 'filter', 'newestPerKey');
     return this.#reads.read(
       (consistencyToken, call) => readPage<Body>(this.#api, { ...selection, topic, consistencyToken }, call),
       this.#call(signal),
@@ -226,6 +232,7 @@ export class Grapevine {
 
   /** How many messages of a topic follow a position, for example for a badge with the number of unread ones. */
   async count(topic: string, { signal, ...position }: CountOptions = {}): Promise<MessageCount> {
+    warnOfUnknown(position, 'after', 'since');
     return this.#reads.read(
       (consistencyToken, call) => readCount(this.#api, { ...position, topic, consistencyToken }, call),
       this.#call(signal),
@@ -244,7 +251,9 @@ export class Grapevine {
    * Erases a message on all nodes, for good, and returns how many have the erasure on disk. Later reads of this client do not return the message.
    * With `messages:post`, the earlier versions of its key are erased too. Retries safely. Throws `NOT_FOUND` if there is none that this client may erase.
    */
-  async erase(id: string, { acks, signal }: EraseOptions = {}): Promise<{ readonly heldBy: number }> {
+  async erase(id: string, options: EraseOptions = {}): Promise<{ readonly heldBy: number }> {
+    warnOfUnknown(options, 'acks', 'signal');
+    const { acks, signal } = options;
     type Data = { readonly eraseMessage: { readonly heldBy: number; readonly consistencyToken: string } };
     // With the token, the node has all earlier versions that this client knows.
     const { eraseMessage } = await this.#reads.read(
@@ -259,16 +268,18 @@ export class Grapevine {
    * The state of a topic: the newest message of each key. Reads all of it, 100 messages at a time. `changes` of the result keeps it up to
    * date.
    */
-  async state<Body = unknown>(topic: string, { signal }: Pick<PageOptions, 'signal'> = {}): Promise<TopicState<Body>> {
-    const options = { first: 100, newestPerKey: true, ...(signal === undefined ? {} : { signal }) };
+  async state<Body = unknown>(topic: string, options: Pick<PageOptions, 'signal'> = {}): Promise<TopicState<Body>> {
+    warnOfUnknown(options, 'signal');
+    const { signal } = options;
+    const selection = { first: 100, newestPerKey: true, ...(signal === undefined ? {} : { signal }) };
     const messages = new Map<string, Message<Body>>();
-    let page = await this.messages<Body>(topic, options);
+    let page = await this.messages<Body>(topic, selection);
     // What changes while the other pages are read can end keys of earlier ones.
     const since = page.consistencyToken;
     for (;;) {
       for (const message of page.messages) applyTo(messages, message);
       if (!page.hasNextPage || page.endCursor === undefined) break;
-      page = await this.messages<Body>(topic, { ...options, after: page.endCursor });
+      page = await this.messages<Body>(topic, { ...selection, after: page.endCursor });
     }
     return new TopicState(topic, this.#subscriptions, messages, since);
   }
@@ -309,12 +320,14 @@ export class Grapevine {
   }
 
   /** Who is in a topic. With a `state`, this client is a member until it leaves. */
-  presence<State = unknown>(topic: string, { state, signal }: PresenceOptions<State> = {}): Promise<Presence<State>> {
-    return Presence.open(this.#transports, topic, state, endedBy(this.#closing.signal, signal));
+  presence<State = unknown>(topic: string, options: PresenceOptions<State> = {}): Promise<Presence<State>> {
+    warnOfUnknown(options, 'state', 'signal');
+    return Presence.open(this.#transports, topic, options.state, endedBy(this.#closing.signal, options.signal));
   }
 
   /** An outbox for messages that are written offline. */
   outbox(options: OutboxOptions = {}): Outbox {
+    warnOfUnknown(options, 'storage', 'name', 'onRefused');
     const outbox = new Outbox(this.#api, this.#subscriptions, options);
     this.#outboxes.push(outbox);
     return outbox;

@@ -3,6 +3,7 @@ import type { MessageFilter } from '../message-filter.ts';
 import type { Copies, Published } from '../publishing/publishing.ts';
 import type { Api } from '../transport/api.ts';
 import { whenAborted } from '../transport/when-aborted.ts';
+import { warnOfUnknown } from '../unknown-options.ts';
 import { type DeadLetterPage, type DeadLetterPageData, deadLetterPageFrom } from './dead-letters.ts';
 import type { Job } from './job.ts';
 import { JobHandle, type JobParts } from './job-handle.ts';
@@ -207,16 +208,15 @@ export class Queue {
    * up. A job may take hours, and is never delivered again once it is settled, but can be repeated if this process dies. Returns after
    * `signal` or `close()`; throws `GrapevineError` for errors that retries cannot solve, such as `FORBIDDEN`.
    */
-  async work<Body = unknown>(
-    handle: (job: Job<Body>) => unknown,
-    {
+  async work<Body = unknown>(handle: (job: Job<Body>) => unknown, options: WorkOptions = {}): Promise<void> {
+    warnOfUnknown(options, 'concurrency', 'signal', 'onLeaseLost', 'onError', 'timeoutMs');
+    const {
       concurrency = 1,
       signal,
       onLeaseLost = ({ message }) => console.warn(message),
       onError,
       timeoutMs,
-    }: WorkOptions = {},
-  ): Promise<void> {
+    } = options;
     // Otherwise, every job would fail until it is a dead letter.
     if (typeof handle !== 'function') {
       throw new TypeError(`Expected a function that processes a job, found ${typeof handle}.`);
