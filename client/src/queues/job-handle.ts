@@ -2,6 +2,7 @@ import { GrapevineError } from '../client-error.ts';
 import { documents } from '../documents.ts';
 import type { Api } from '../transport/api.ts';
 import { retryForMs } from '../transport/retry.ts';
+import { warnOfUnknown } from '../unknown-options.ts';
 import { JobFailed, type JobStatus, type JobStatusData, statusFrom } from './job-status.ts';
 import type { JobWatcher } from './job-watcher.ts';
 
@@ -44,14 +45,16 @@ export class JobHandle<Result = unknown, Progress = unknown> {
   }
 
   /** Yields the status and its changes, and ends after the final one. It can leave out a status that lasts only briefly. Throws like `status`. */
-  async *updates({ signal }: JobWaitOptions = {}): AsyncGenerator<JobStatus<Result, Progress>, void> {
+  async *updates(options: JobWaitOptions = {}): AsyncGenerator<JobStatus<Result, Progress>, void> {
+    warnOfUnknown(options, 'signal');
     let unknownSinceMs: number | undefined;
     let last = '';
     do {
-      for await (const data of this.#parts.watcher.watch(this.group, this.id, signal)) {
+      for await (const data of this.#parts.watcher.watch(this.group, this.id, options.signal)) {
         unknownSinceMs = data.state === 'unknown' ? (unknownSinceMs ?? Date.now()) : undefined;
         const mayReturn = unknownSinceMs !== undefined && Date.now() < unknownSinceMs + returnsWithinMs;
-        if (mayReturn && this.#wasAdded) break;
+        // With a reason, the node has the message, and waiting would not make it a job.
+        if (mayReturn && this.#wasAdded && !data.reason) break;
         // A new connection begins with the current status.
         const seen = JSON.stringify({ ...data, until: undefined });
         if (seen !== last) yield this.#known(data);
@@ -88,11 +91,14 @@ export class JobHandle<Result = unknown, Progress = unknown> {
   }
 
   #known(data: JobStatusData): JobStatus<Result, Progress> {
-    if (data.state === 'unknown') throw this.#notFound();
+    if (data.state === 'unknown') throw this.#notFound(data.reason);
     return statusFrom(data.state, data);
   }
 
-  #notFound(): GrapevineError {
-    return new GrapevineError('NOT_FOUND', `The group ${this.group} has no job ${this.id} that this client may see.`);
+  #notFound(reason?: string | null): GrapevineError {
+    return new GrapevineError(
+      'NOT_FOUND',
+      reason ?? `The group ${this.group} has no job ${this.id} that this client may see.`,
+    );
   }
 }

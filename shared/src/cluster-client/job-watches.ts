@@ -54,7 +54,10 @@ export class JobWatches {
       throw new GrapevineError('UNAVAILABLE', detail, { retryAfterSeconds: 1, extensions: { group } });
     }
     if (last.state !== 'unknown') return { ...last, state: last.state };
-    throw new GrapevineError('NOT_FOUND', `The group ${group} has no such job that this caller may see.`);
+    throw new GrapevineError(
+      'NOT_FOUND',
+      last.reason ?? `The group ${group} has no such job that this caller may see.`,
+    );
   }
 
   /**

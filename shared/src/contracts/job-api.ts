@@ -18,7 +18,7 @@ export const jobStatusSchema = z.object({
   why: z.string().optional(),
   /** When that ends, in milliseconds since 1970. */
   atMs: z.number().optional(),
-  /** Why the last attempt failed, or why a job that is done lacks its result. */
+  /** Why the last attempt failed, why a job that is done lacks its result, or why an `unknown` message is no job of the group. */
   reason: z.string().optional(),
   /** What its worker reported last, as JSON. */
   progress: z.string().optional(),

@@ -148,6 +148,20 @@ test('an end user sees its job in a group with another name only if that keeps r
   assert.equal(await ada.queue(group).job(id).result(), 'suspicious');
 });
 
+test('a job that its group does not read says why, but only to those who would see it', async () => {
+  const [topic, group] = [newGroup(), newGroup()];
+  await operator.queue(group).define({ topics: [topic], filter: { key: 'eu' } });
+  const [lost, skipped] = await Promise.all([{}, { topic }].map((one) => operator.queue(group).add('x', one)));
+  const wrongTopic = /does not read the topic of this message.* option topic/;
+  const [command] = await Promise.all([
+    grapevine('queue', 'add', group, 'x', '--wait', '--data-dir', cluster.dataDir),
+    assert.rejects(lost.result(), { code: 'NOT_FOUND', message: wrongTopic }),
+    assert.rejects(skipped.result(), { code: 'NOT_FOUND', message: /skips this message/ }),
+    assert.rejects(ada.queue(group).job(lost.id).result(), { message: /that this client may see\.$/ }),
+  ]);
+  assert.match(command.stderr, wrongTopic);
+});
+
 test('both ids of a publish that two nodes stored get a result', async (t) => {
   const group = newGroup();
   const key = readIdentityKey(join(cluster.dataDir, 'secrets/cluster.key'), 'node-identity');

@@ -11,14 +11,22 @@ import type { JobFilter } from './queue-service.ts';
 
 export type JobViews = Pick<Views, 'locate' | 'entry' | 'byIdempotencyKey'>;
 
-/** Finds a job of a group by its id. One that the caller may not see is `unknown`, like a message that is no job of the group. Throws `DataDamage`. */
+/** Why a message is no job of a group. Clients show these texts. */
+const noJobReasons = {
+  'other-topic':
+    'The group does not read the topic of this message. Define the group with that topic, or add jobs with the option topic.',
+  skipped: 'The group skips this message, because of its filter or the header grapevine-group.',
+} as const;
+type NoJob = keyof typeof noJobReasons | 'unknown' | 'erased';
+
+/** Finds a job of a group by its id, or returns why there is none. A message that the caller may not see is `unknown`. Throws `DataDamage`. */
 export function findJob(
   { views, store }: { readonly views: JobViews; readonly store: KeyValueReader },
   group: string,
   rules: Pick<GroupRules, 'topics' | 'filter' | 'keepsResults'>,
   id: string,
   isVisible: JobFilter,
-): JobQuery | 'unknown' | 'erased' {
+): JobQuery | NoJob {
   const { topics, filter } = rules;
   const place = views.locate(id);
   if (place === undefined) return 'unknown';
@@ -26,7 +34,8 @@ export function findJob(
   if (entry === undefined) return isVisible(rules, undefined) ? 'erased' : 'unknown';
   const isJob = (one: LocalEntry): boolean =>
     topics.includes(one.topic) && !isSkippedBy(filter, one) && (onlyGroupOf(one.headers) ?? group) === group;
-  if (!isJob(entry) || !isVisible(rules, { topic: entry.topic, author: jobAuthorOf(entry) })) return 'unknown';
+  if (!isVisible(rules, { topic: entry.topic, author: jobAuthorOf(entry) })) return 'unknown';
+  if (!isJob(entry)) return topics.includes(entry.topic) ? 'skipped' : 'other-topic';
   const { author, idempotencyKey } = entry;
   const isCopy = idempotencyKey !== undefined && isHidden(store, entry);
   const first = isCopy ? views.byIdempotencyKey(author, idempotencyKey) : undefined;
@@ -39,8 +48,10 @@ function queryOf({ origin, seq, headers }: LocalEntry): JobQuery {
 }
 
 /** It does not name the job behind which this one waits, because that may belong to another author. */
-export function statusOf(id: string, job: JobState | { readonly state: 'unknown' }): JobStatus {
-  if (job.state === 'erased' || job.state === 'unknown') return { id, state: job.state, attempts: 0 };
+export function statusOf(id: string, job: JobState | NoJob): JobStatus {
+  if (job === 'erased' || job === 'unknown') return { id, state: job, attempts: 0 };
+  if (typeof job === 'string') return { id, state: 'unknown', attempts: 0, reason: noJobReasons[job] };
+  if (job.state === 'erased') return { id, state: job.state, attempts: 0 };
   const { attempts, reason } = job;
   if (job.state !== 'open') return { id, state: job.state, attempts, reason, result: job.value };
   const { why } = job;

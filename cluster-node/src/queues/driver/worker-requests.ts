@@ -146,9 +146,7 @@ export class WorkerRequests implements QueueService {
     });
     // A caller without a job in the group must not give it an owner. If it was removed, the owner says so.
     const states = jobs.length === 0 && topics.length > 0 ? [] : [...(await this.#statesOf(group, jobs))];
-    return found.map(({ id, job }) =>
-      statusOf(id, typeof job === 'string' ? { state: job } : (states.shift() ?? { state: 'unknown' })),
-    );
+    return found.map(({ id, job }) => statusOf(id, typeof job === 'string' ? job : (states.shift() ?? 'unknown')));
   }
 
   async jobChanges(
