@@ -62,7 +62,7 @@ function bffReports(scrapes: readonly ProcessScrape[]): ServiceReport[] {
       const { upstream = '', target = '' } = labels;
       const key = `${upstream} ${target}`;
       const info = infos.find((one) => one.labels['upstream'] === upstream && one.labels['target'] === target)?.labels;
-      // Until the first health check of a new gateway, nothing is known about an instance.
+      // It is one of the operator's own services, or a new gateway has not checked its health yet.
       if (info === undefined && value === 1) continue;
       const known = found.get(key);
       found.set(key, {

@@ -78,8 +78,8 @@ const openness = { closed: 0, 'half-open': 0.5, open: 1 };
 /** Exposes the breakers and the load of the instances. */
 export function exposeUpstreams(registry: Registry, status: () => readonly UpstreamStatus[]): void {
   const labelNames = ['upstream', 'target', 'cell'];
-  const instances = (): (readonly [labels: Sample[0], instance: InstanceStatus])[] =>
-    status().flatMap(({ name, cell, instances }) =>
+  const instances = (upstreams = status()): (readonly [labels: Sample[0], instance: InstanceStatus])[] =>
+    upstreams.flatMap(({ name, cell, instances }) =>
       instances.map((one) => [{ upstream: name, target: one.url, ...cellLabel(cell) }, one] as const),
     );
   const ofEach = (value: (instance: InstanceStatus) => number) => (): Sample[] =>
@@ -106,11 +106,13 @@ export function exposeUpstreams(registry: Registry, status: () => readonly Upstr
   });
   exposeGauge(registry, {
     name: 'grapevine_gateway_upstream_info',
-    help: 'Always 1; the labels are the version and the commit of an upstream instance that has passed a health check.',
+    help: 'Always 1; the labels are the version and the commit of a BFF that has passed a health check.',
     aggregator: 'max',
     labelNames: [...labelNames, 'version', 'commit'],
     samples: () =>
-      instances().flatMap(([labels, { release }]) => (release === undefined ? [] : [[{ ...labels, ...release }, 1]])),
+      instances(status().filter(({ isBff }) => isBff)).flatMap(([labels, { release }]) =>
+        release === undefined ? [] : [[{ ...labels, ...release }, 1]],
+      ),
   });
   exposeCounter(registry, {
     name: 'grapevine_gateway_ejections_total',

@@ -93,6 +93,17 @@ test('the built-in routes still work, and the public route does not lead to orde
   assert.equal(await statusOf('/ORDERS'), 401);
 });
 
+test('the shop does not count as another version of Grapevine', async () => {
+  const isChecked = async () => {
+    const { upstreams } = await (await fetch(`${cluster.admin}/upstreams`)).json();
+    return upstreams.find(({ name }) => name === 'shop').instances[0].release;
+  };
+  await until('the shop has passed a health check', isChecked, 60_000);
+  const printed = await shell.run('npx grapevine status');
+  assert.match(printed, /node-1/);
+  assert.doesNotMatch(printed, /different versions/);
+});
+
 test('a route that is added to the file works without a restart', async () => {
   assert.equal(await statusOf('/sale'), 404);
   const file = join(folder, 'grapevine.yaml');
