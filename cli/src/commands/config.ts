@@ -1,6 +1,6 @@
-import { bffWarnings } from '@grapevine/shared/config/bff-routes.ts';
 import { checkConfig, checkExpressions } from '@grapevine/shared/config/load.ts';
 import { configSchema } from '@grapevine/shared/config/schema.ts';
+import { configWarnings } from '@grapevine/shared/config/warnings.ts';
 import type { Command } from 'commander';
 import { z } from 'zod';
 import type { Context } from '../context.ts';
@@ -24,7 +24,7 @@ export function addConfig(program: Command, context: Context, setExitCode: SetEx
       const problems =
         checked.config === undefined ? checked.problems : await checkExpressions(checked.config, sources);
       if (problems.length > 0) setExitCode(exitCodes.failed);
-      const warnings = checked.config === undefined ? [] : bffWarnings(checked.config.gateway);
+      const warnings = checked.config === undefined ? [] : configWarnings(checked.config, checked.options);
       if (json === true) {
         context.stdout.write(`${printableJson({ problems, warnings })}\n`);
         return;

@@ -143,6 +143,41 @@ test('config check warns of own services that would get the identity for BFFs', 
   assert.equal((await check({ extraRoutes: routes.slice(0, 1) })).stderr, '');
 });
 
+test('config check warns of refused addresses, missing files and misspelt scopes', async () => {
+  await using folder = await temporaryFolder();
+  const file = `${folder.path}/grapevine.yaml`;
+  const warningsOf = async (config) => {
+    await writeFile(file, JSON.stringify(config));
+    const { code, stdout } = await runCommand(['config', 'check', file, '--json']);
+    assert.equal(code, 0, stdout);
+    return JSON.parse(stdout).warnings.join('\n');
+  };
+  const secrets = ['whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw'];
+  const hook = (url, allowedAddresses) =>
+    warningsOf({ webhooks: { allowedAddresses, endpoints: { shop: { url, topics: ['a'], secrets } } } });
+  for (const url of ['http://127.0.0.1:1/hook', 'http://localhost:1']) {
+    assert.match(await hook(url), /^webhooks\.endpoints\.shop\.url: .* not in webhooks\.allowedAddresses/);
+    assert.equal(await hook(url, ['127.0.0.0/8']), '');
+  }
+  assert.equal(await hook('https://shop.example'), '');
+
+  const password = (passwordFile) => {
+    const redis = { url: 'redis://127.0.0.1:1', key: 'a', passwordFile };
+    return warningsOf({ bridge: { routes: { shop: { direction: 'in', topic: 'a', redis } } } });
+  };
+  assert.match(await password(`${file}.none`), /^bridge\.routes\.shop\.redis\.passwordFile: this machine has no /);
+  assert.equal(await password(file), '');
+
+  const route = (scopes) => {
+    const extraRoutes = [{ name: 'shop', path: '/shop', upstream: 'shop', scopes }];
+    return warningsOf({ gateway: { upstreams: { shop: ['http://127.0.0.1:1'] }, extraRoutes } });
+  };
+  assert.match(await route('autenticated'), /^The route shop needs autenticated, .* `scopes: authenticated`\?$/);
+  assert.match(await route({ read: 'public', write: 'orders:write' }), /`scopes: public`\?$/);
+  assert.match(await route(['admin', 'message:read']), /Did you mean `scopes: messages:read`\?$/);
+  for (const scopes of ['authenticated', 'messages:read', 'admin', 'publish']) assert.equal(await route(scopes), '');
+});
+
 test('config schema describes every option', async () => {
   const schema = JSON.parse((await runCommand(['config', 'schema'])).stdout);
   assert.deepEqual(Object.keys(schema.properties), [

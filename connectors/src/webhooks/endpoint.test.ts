@@ -7,6 +7,7 @@ import { buffer } from 'node:stream/consumers';
 import { after, test } from 'node:test';
 import { GrapevineError } from '@grapevine/client/connect.ts';
 import { loadConfig } from '@grapevine/shared/config/load.ts';
+import { TargetRules } from '@grapevine/shared/http/target-rules.ts';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
@@ -18,7 +19,6 @@ import { DeliveryMetrics } from './delivery-metrics.ts';
 import { Endpoint } from './endpoint.ts';
 import { MemoryQueue } from './memory-queue.fixture.ts';
 import { Receiver } from './receiver.ts';
-import { TargetRules } from './target-rules.ts';
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());

@@ -2,6 +2,7 @@ import { isIP, type LookupFunction } from 'node:net';
 import type { EndpointConfig } from '@grapevine/shared/config/schema.ts';
 import { connectionError } from '@grapevine/shared/http/connection-error.ts';
 import { checkedLookup } from '@grapevine/shared/http/forbidden-target.ts';
+import type { TargetRules } from '@grapevine/shared/http/target-rules.ts';
 import { connector } from '@grapevine/shared/http-client/connector.ts';
 import { HttpClient } from '@grapevine/shared/http-client/http-client.ts';
 import { StreamedCall, type StreamedResponse } from '@grapevine/shared/http-client/streamed-call.ts';
@@ -9,7 +10,6 @@ import { release } from '@grapevine/shared/process/release.ts';
 import type { Failure } from './endpoint-breaker.ts';
 import { retryAfterMs } from './retry-after.ts';
 import { signatureHeaders } from './signature.ts';
-import type { TargetRules } from './target-rules.ts';
 
 /** A message to send. */
 export interface Webhook {

@@ -1,5 +1,6 @@
 import type { ConfigSources } from '@grapevine/shared/config/load.ts';
 import type { Config, EndpointConfig } from '@grapevine/shared/config/schema.ts';
+import { TargetRules } from '@grapevine/shared/http/target-rules.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import { instanceId } from '@grapevine/shared/process/instance-id.ts';
@@ -11,7 +12,6 @@ import { startWorkerService, type WorkerService } from '../worker-service/start-
 import { DeliveryMetrics } from './delivery-metrics.ts';
 import { Endpoint } from './endpoint.ts';
 import { Receiver } from './receiver.ts';
-import { TargetRules } from './target-rules.ts';
 
 export const serviceName = 'webhooks';
 

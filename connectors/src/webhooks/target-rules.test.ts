@@ -4,8 +4,8 @@ import { createServer } from 'node:http';
 import type { AddressInfo, LookupFunction } from 'node:net';
 import { after, test } from 'node:test';
 import { loadConfig } from '@grapevine/shared/config/load.ts';
+import { TargetRules } from '@grapevine/shared/http/target-rules.ts';
 import { Receiver } from './receiver.ts';
-import { TargetRules } from './target-rules.ts';
 
 test('only public addresses are allowed, in every notation', () => {
   const rules = new TargetRules([]);

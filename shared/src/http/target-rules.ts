@@ -1,6 +1,6 @@
 import { isIP } from 'node:net';
-import { AddressList } from '@grapevine/shared/http/address-list.ts';
-import { forbiddenTarget } from '@grapevine/shared/http/forbidden-target.ts';
+import { AddressList } from './address-list.ts';
+import { forbiddenTarget } from './forbidden-target.ts';
 
 /** Addresses that are not public (IANA's registries of special-purpose addresses), and those that contain an IPv4 address. */
 const notPublic = new AddressList([
@@ -29,7 +29,7 @@ const notPublic = new AddressList([
 ]);
 
 /**
- * Decides which addresses endpoints may have. Whoever chooses the URL of an endpoint could otherwise reach services that only this machine can reach
+ * Decides which addresses the endpoints of webhooks may have. Whoever chooses the URL of an endpoint could otherwise reach services that only this machine can reach
  * (SSRF).
  */
 export class TargetRules {
