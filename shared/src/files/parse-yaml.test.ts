@@ -36,3 +36,14 @@ test('keeps keys as they were typed, and applies aliases and merge keys', () => 
   assert.deepEqual(problems, []);
   assert.deepEqual(value, { '007': { x: 0.5, y: '*.org' }, '1.10': { x: 0, y: '*.org' }, none: null });
 });
+
+test('a text with a bracket that lacks its quotes is one problem, which suggests them', () => {
+  const lines = ['{path: /orders/{id}}', '[/orders/{id}, b]', '{url: http://[::1]:80}', '{subject}/new'];
+  for (const line of lines) {
+    const { problems } = parseYaml(`a:\n  orders: ${line}\n  b: 1\nc: 2\n`);
+    assert.deepEqual(
+      problems.map(({ line, message }) => `${line} ${message}`),
+      ['2 brackets begin a map or a list here; put a text with { or [ in quotes'],
+    );
+  }
+});

@@ -1,4 +1,4 @@
-import { type Document, isNode, LineCounter, type Node, parseDocument, type Scalar, visit } from 'yaml';
+import { type Document, isNode, LineCounter, type Node, parseDocument, type Scalar, visit, type YAMLError } from 'yaml';
 
 export interface Position {
   readonly line: number;
@@ -30,7 +30,7 @@ const messages: Readonly<Record<string, string>> = {
 };
 
 /**
- * Parses YAML 1.2 that people wrote, with merge keys (`<<`). Keys are always texts. Besides syntax errors, it reports valid YAML that silently
+ * Parses YAML 1.2 that people wrote, with merge keys (`<<`). Keys are always texts. Besides the first syntax error, it reports valid YAML that silently
  * gives another value than the one that was typed. Never throws.
  */
 export function parseYaml(text: string): ParsedYaml {
@@ -47,10 +47,8 @@ export function parseYaml(text: string): ParsedYaml {
     const { line, col } = lineCounter.linePos(offset);
     return { line, column: col };
   };
-  const mistakes: Mistake[] = [...document.errors, ...document.warnings].map(({ pos, code, message }) => ({
-    offset: pos[0],
-    message: messages[code] ?? message,
-  }));
+  // After a syntax error, the parser can report every further word of the text.
+  const mistakes = [...document.errors.slice(0, 1), ...document.warnings].map((error) => mistakeOf(error, text));
   let value: unknown;
   try {
     if (mistakes.length === 0) mistakes.push(...mistakesIn(document, text));
@@ -61,6 +59,14 @@ export function parseYaml(text: string): ParsedYaml {
   }
   const problems = mistakes.map(({ offset, message }) => ({ ...positionOf(offset), message }));
   return { value, problems, document, positionOf };
+}
+
+function mistakeOf({ pos: [offset], code, message }: YAMLError, text: string): Mistake {
+  const touchesBracket = /[\w/][{[]|[}\]][\w/.:-]/.test(text.slice(offset - 1, offset + 1));
+  if (touchesBracket && (code === 'UNEXPECTED_TOKEN' || code === 'MISSING_CHAR')) {
+    return { offset, message: 'brackets begin a map or a list here; put a text with { or [ in quotes' };
+  }
+  return { offset, message: messages[code] ?? message };
 }
 
 function mistakesIn(document: Document, text: string): Mistake[] {
