@@ -1,11 +1,14 @@
 import type { Publication } from '@grapevine/client/connect.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
-import { deadLetterHeaders, deadLetterTopic, timeHeaders } from '@grapevine/shared/contracts/queue-headers.ts';
+import {
+  deadLetterHeaders,
+  deadLetterTopic,
+  deadOriginHeader,
+  timeHeaders,
+} from '@grapevine/shared/contracts/queue-headers.ts';
 import { longestTopicName } from '@grapevine/shared/contracts/topic-name.ts';
 import type { Draft } from './incoming-drafts.ts';
 
-/** The place and the position at which the other system has the message. */
-const originHeader = 'grapevine-dead-origin';
 /** `json` or `empty` if the dead letter does not have the form of the message. */
 const formHeader = 'grapevine-dead-form';
 /** The API's limit for the value of a header, in characters. */
@@ -22,7 +25,7 @@ export function deadLetterForms(route: string, draft: Draft, reason: string): re
     [deadLetterHeaders.topic]: topic.slice(0, longestTopicName).toWellFormed(),
     [deadLetterHeaders.reason]: reason.slice(0, limits.failureReason).toWellFormed(),
     [deadLetterHeaders.attempts]: '1',
-    [originHeader]: draft.origin.slice(-maxOriginLength),
+    [deadOriginHeader]: draft.origin.slice(-maxOriginLength),
   };
   const letter = { topic: deadLetterTopic(route), idempotencyKey: `${idempotencyKey}:dead` };
   const own = Object.entries(content.headers ?? {}).filter(([name]) => !timeHeaders.includes(name));

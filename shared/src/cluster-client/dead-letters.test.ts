@@ -37,6 +37,17 @@ test('a letter stays if its group does not read its topic any more', async () =>
   assert.match(refused[0].detail, /does not read the topic old/);
 });
 
+test('a letter of an incoming route of the bridge says that it cannot be redriven', async () => {
+  const headers = { 'grapevine-dead-topic': 'shop/orders', 'grapevine-dead-origin': 'outbox 7' };
+  const queues = {
+    inspectGroup: async () => ({ depth: 1, maxAttempts: 1_000, topics: ['bridge/shop'] }),
+    lease: async () => ({ jobs: [{ receipt: 'one', attempt: 1, message: { id: 'one', key: null, headers } }] }),
+    settle: async () => {},
+  };
+  const { refused } = await redrive({ call: callOn(queues), publish: assert.fail }, ada, 'bridge/shop');
+  assert.match(refused[0].detail, /^Dead letters of an incoming route cannot be redriven/);
+});
+
 test('a letter that was often refused can be repeated some seconds later', async () => {
   const settled = [];
   const queues = {

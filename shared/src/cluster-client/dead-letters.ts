@@ -4,6 +4,7 @@ import type { GroupReport, Job, ListPart, SettleRequestInput } from '../contract
 import {
   deadLetterHeaders,
   deadLetterTopic,
+  deadOriginHeader,
   groupHeader,
   jobAuthorHeader,
   jobAuthorOf,
@@ -184,9 +185,13 @@ async function publishFor(
   { group, topics }: Reader,
   messages: readonly DraftInput[],
 ) {
-  const unread = messages.find(({ topic }) => !topics.includes(topic))?.topic;
+  const unread = messages.find(({ topic }) => !topics.includes(topic));
   if (unread !== undefined) {
-    throw new GrapevineError('INVALID_ARGUMENT', `The group ${group} does not read the topic ${unread} any more.`);
+    const detail =
+      unread.headers?.[deadOriginHeader] === undefined
+        ? `The group ${group} does not read the topic ${unread.topic} any more.`
+        : 'Dead letters of an incoming route cannot be redriven. Publish the message yourself, and discard its letter.';
+    throw new GrapevineError('INVALID_ARGUMENT', detail);
   }
   return await cluster.publish(caller, { messages }, deadLetterTopic(group));
 }

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { isOwnScope } from '../identity/own-scopes.ts';
-import { isScopeTemplate, placeholderRule } from '../identity/scope-template.ts';
+import { isScopeTemplate, templateProblem } from '../identity/scope-template.ts';
 import { scopes } from '../identity/scopes.ts';
 
 /** The name of a claim, or a path to a member inside it, such as `realm_access.roles`. */
@@ -14,7 +14,7 @@ const isGrant = (text: string): boolean => isScopeTemplate(text) || (isOwnScope(
 const template = z.string().refine(isGrant, {
   error: ({ input }) =>
     /[{}]/.test(String(input))
-      ? `expected a scope such as messages:read:users/{sub}/*: ${placeholderRule}`
+      ? `expected a scope such as messages:read:users/{sub}/*: ${templateProblem(String(input))}`
       : `expected one of ${scopes.join(', ')}, a scope for some topics such as messages:read:news/*, or a scope of your own`,
 });
 const templates = z.array(template).max(maxScopes);

@@ -173,6 +173,8 @@ export const deadLetterHeaders = {
   reason: 'grapevine-dead-reason',
   attempts: 'grapevine-dead-attempts',
 } as const;
+/** Only in dead letters of the bridge's incoming routes: the place and the position at which the other system has the message. */
+export const deadOriginHeader = 'grapevine-dead-origin';
 
 const deadLetterSuffix = '.dead';
 

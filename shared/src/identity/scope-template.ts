@@ -8,9 +8,6 @@ import { hasTopicSegment, topicSegment } from './topic-segment.ts';
  */
 const placeholder = /\{([^{}]+)\}(?=[/.]|$)/;
 
-/** What `isScopeTemplate` accepts besides plain scopes, for error messages. */
-export const placeholderRule = 'a value may stand only in the topic of a scope, before a "/", a "." or the end';
-
 /** More scopes than this cannot fit into `maxScopesLength`. Several lists in one template multiply, so the work needs a limit. */
 const maxScopes = Math.ceil(maxScopesLength / 'queues:work:x '.length);
 
@@ -19,6 +16,15 @@ export function isScopeTemplate(text: string): boolean {
   if (!placeholder.test(text)) return isGrantedScope(text);
   const example = text.replace(new RegExp(placeholder, 'g'), 'x');
   return topicScopes.some((scope) => text.startsWith(`${scope}:`)) && isGrantedScope(example);
+}
+
+/** Returns why `isScopeTemplate` refuses a text with braces. */
+export function templateProblem(text: string): string {
+  const scope = /^([^:{}]+:[^:{}]+):/.exec(text)?.[1];
+  if (scope !== undefined && !topicScopes.some((one) => one === scope)) {
+    return `found ${scope}, expected one of ${topicScopes.join(', ')} before a topic`;
+  }
+  return 'a value may stand only in the topic of a scope, before a "/", a "." or the end';
 }
 
 /**

@@ -31,6 +31,7 @@ test('a value that could widen a scope is rejected', () => {
 test('mistakes and exceeded limits are named', () => {
   assert.throws(() => scopes('messages:read'), /without parentheses/);
   assert.throws(() => scopes`messages:read:users/{sub}`, /Expected no braces/);
+  assert.throws(() => scopes`message:read:rooms/${'a'}`, /found message:read, expected one of messages:read, /);
   assert.throws(() => scopes`messages:reed`, /messages:reed is not a valid scope/);
   assert.throws(() => scopes`messages:read:${'x'.repeat(201)}`, /more than 200 characters/);
   const rooms = Array.from({ length: 500 }, (_, room) => room);

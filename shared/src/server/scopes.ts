@@ -1,5 +1,5 @@
 import { isOwnScope } from '../identity/own-scopes.ts';
-import { fillScopeTemplate, isScopeTemplate, placeholderRule, segmentValueText } from '../identity/scope-template.ts';
+import { fillScopeTemplate, isScopeTemplate, segmentValueText, templateProblem } from '../identity/scope-template.ts';
 import { maxScopesLength } from '../identity/scopes.ts';
 
 /** Text that is not empty, or a whole number. */
@@ -27,7 +27,7 @@ export function scopes(
   const templates = parts.reduce((text, part, at) => `${text}{${at - 1}}${part}`).match(/\S+/g) ?? [];
   const filled = templates.flatMap((template): readonly string[] => {
     if (isScopeTemplate(template)) return fillScopeTemplate(template, (at) => values[Number(at)]);
-    if (template.includes('{')) throw new TypeError(`${template} is not a valid scope: ${placeholderRule}.`);
+    if (template.includes('{')) throw new TypeError(`${template} is not a valid scope: ${templateProblem(template)}.`);
     if (!isOwnScope(template)) throw new TypeError(`${template} is not a valid scope.`);
     return [template];
   });

@@ -319,7 +319,17 @@ describe('work queues', () => {
       cluster.client.call(callerWith(granted), 'lease', { group: 'invoices', waitMs: 0 });
     await assert.rejects(attempt(['messages:read']), { code: 'FORBIDDEN' });
     await assert.rejects(attempt(['queues:work:mail', 'messages:read']), { code: 'FORBIDDEN' });
-    await assert.rejects(attempt(['queues:work', 'messages:read:mail']), { code: 'FORBIDDEN' });
+    await assert.rejects(attempt(['queues:work', 'messages:read:mail']), {
+      code: 'FORBIDDEN',
+      message: /it needs messages:read:invoices\.$/,
+    });
+    await cluster.client.call(callerWith(['queues:work', 'messages:read']), 'defineGroup', {
+      group: 'payroll',
+      topics: ['salaries'],
+    });
+    await assert.rejects(cluster.client.call(callerWith(['queues:work']), 'lease', { group: 'payroll', waitMs: 0 }), {
+      message: 'This caller may not read all topics of the group payroll: it needs messages:read:TOPIC for each.',
+    });
     assert.deepEqual(await attempt(['queues:work:invoices', 'messages:read:invoices']), { jobs: [] });
   });
 

@@ -65,10 +65,13 @@ export async function allGroups(client: GatewayClient): Promise<readonly Group[]
 
 /** Throws if the group does not exist: its name is probably misspelt. The API would create it with the first change. */
 export async function requireGroup(client: GatewayClient, group: string): Promise<void> {
-  const groups = await allGroups(client);
-  if (groups.some(({ name }) => name === group)) return;
-  const known = groups.map(({ name }) => name).join(', ') || 'none';
-  throw new CommandError(
-    `there is no group ${group}; known: ${known}. \`grapevine queue define ${group}\` creates it.`,
-  );
+  const names = (await allGroups(client)).map(({ name }) => name);
+  if (names.includes(group)) return;
+  // A route of the bridge with a pattern has a group for each topic.
+  const below = names.filter((name) => name.startsWith(`${group}/`));
+  if (below.length > 0) throw new CommandError(`there is no group ${group}; did you mean ${below.join(', ')}?`);
+  const advice = /^(bridge|webhooks)\//.test(group)
+    ? 'The bridge and the webhooks create their groups themselves.'
+    : `\`grapevine queue define ${group}\` creates it.`;
+  throw new CommandError(`there is no group ${group}; known: ${names.join(', ') || 'none'}. ${advice}`);
 }

@@ -167,3 +167,12 @@ test('redrives dead letters until none is left that can be published', async () 
   assert.equal(partly.requests.length, 2, 'a letter that is refused again ends the command');
   assert.match(partly.stderr, /^a{64} stays: crates: expected a number\.\n.*one dead letter is left/);
 });
+
+test('a name of the bridge without a group leads to the groups of its topics, and never to a new one', async () => {
+  const items = ['bridge/orders/eu', 'bridge/orders/us', 'bridge/orders-2'].map((name) => ({ ...group, name }));
+  const pause = async (name) => (await queue(['pause', name], { items, next: null })).stderr;
+  assert.match(await pause('bridge/orders'), /did you mean bridge\/orders\/eu, bridge\/orders\/us\?/);
+  for (const name of ['bridge/orders', 'bridge/other', 'webhooks/shop']) {
+    assert.doesNotMatch(await pause(name), /queue define/);
+  }
+});

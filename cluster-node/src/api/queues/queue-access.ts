@@ -24,7 +24,16 @@ export function requireInspection(identity: Identity, group: string, topics: rea
 
 function requireTopics(identity: Identity, group: string, topics: readonly string[]): void {
   if (mayReadAll(identity, topics)) return;
-  throw new GrapevineError('FORBIDDEN', `This caller may not read all topics of the group ${group}.`);
+  // The caller knows the name of the group, but must not learn those of other topics.
+  const lacksOnlyOwn = mayReadAll(
+    identity,
+    topics.filter((topic) => topic !== group),
+  );
+  const needed = lacksOnlyOwn ? `messages:read:${group}` : 'messages:read:TOPIC for each';
+  throw new GrapevineError(
+    'FORBIDDEN',
+    `This caller may not read all topics of the group ${group}: it needs ${needed}.`,
+  );
 }
 
 export function mayInspect(identity: Identity, group: string, topics: readonly string[]): boolean {
