@@ -70,7 +70,8 @@ function transportErrorForUser({ failure, url, status, cause }: TransportError, 
 }
 
 function describeNoConnection(gateway: string, code: string | undefined, reason: string): string {
-  const rejected = `cannot accept the certificate of the gateway at ${gateway} (${reason})`;
+  // After a semicolon, Node recommends a flag of its own.
+  const rejected = `cannot accept the certificate of the gateway at ${gateway} (${reason.split(';')[0]})`;
   if (untrustedCodes.has(code)) {
     return `${rejected}; set NODE_EXTRA_CA_CERTS to the file of its authority, or of the certificate if it is self-signed.`;
   }

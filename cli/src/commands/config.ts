@@ -5,6 +5,7 @@ import type { Command } from 'commander';
 import { z } from 'zod';
 import type { Context } from '../context.ts';
 import { exitCodes, type SetExitCode } from '../exit-codes.ts';
+import { enterFolder } from '../files/enter-folder.ts';
 import { printableJson, printableLine } from '../terminal/printable.ts';
 
 export function addConfig(program: Command, context: Context, setExitCode: SetExitCode): void {
@@ -12,19 +13,19 @@ export function addConfig(program: Command, context: Context, setExitCode: SetEx
   config
     .command('check')
     .description('List all problems in a configuration file and in GRAPEVINE_… variables.')
-    .argument('[file]', 'configuration file', 'grapevine.yaml')
+    .argument('[file]', 'configuration file, or a folder with grapevine.yaml', 'grapevine.yaml')
     .addHelpText(
       'after',
       '\nExit codes: 0 valid · 1 problems, printed one per line with their position\nExamples:\n  grapevine config check grapevine.yaml\n  grapevine config check grapevine.yaml --json',
     )
     .option('--json', 'print {"problems": [{"place": …, "message": …}], "warnings": […]} on standard output')
     .action(async (file: string, { json }: { json?: boolean }) => {
-      const sources = { file, environment: context.host.env };
+      const sources = { file: enterFolder(file, context.host), environment: context.host.env };
       const checked = checkConfig(sources);
       const problems =
         checked.config === undefined ? checked.problems : await checkExpressions(checked.config, sources);
       if (problems.length > 0) setExitCode(exitCodes.failed);
-      const warnings = checked.config === undefined ? [] : configWarnings(checked.config, checked.options);
+      const warnings = checked.config === undefined ? [] : configWarnings(checked.config, checked.options, sources);
       if (json === true) {
         context.stdout.write(`${printableJson({ problems, warnings })}\n`);
         return;

@@ -70,6 +70,15 @@ test('a service that gets a folder finds the files that its grapevine.yaml names
   }
 });
 
+test('a service that misses a file beside its grapevine.yaml suggests the folder', async () => {
+  await using folder = await temporaryFolder();
+  await writeFile(`${folder.path}/a.key`, 'k'.repeat(40));
+  await writeFile(`${folder.path}/grapevine.yaml`, 'secrets: {edgeKeyFile: a.key, clusterKeyFile: a.key}');
+  const { ending, stderr } = await grapevine('bff-mobile', '--config', `${folder.path}/grapevine.yaml`);
+  assert.equal(ending, 1);
+  assert.ok(stderr.includes(`--config ${folder.path}.`) && !stderr.includes('copy it'), stderr);
+});
+
 test('a service that cannot start prints the reason in one line', async () => {
   const { ending, stderr } = await grapevine('bff-web', '--config', '/nowhere/grapevine.yaml');
   assert.equal(ending, 1);

@@ -1,7 +1,7 @@
-import { statSync } from 'node:fs';
 import type { Command } from 'commander';
 import { CommandError } from '../command-error.ts';
-import type { Context, HostProcess } from '../context.ts';
+import type { Context } from '../context.ts';
+import { enterFolder } from '../files/enter-folder.ts';
 import { compileCacheOf, entryPointOf } from '../services.ts';
 import type { ServiceName } from '../supervisor/plan.ts';
 
@@ -37,16 +37,6 @@ export function addServices(program: Command, context: Context): void {
         become(context, [entryPointOf(context.root, service), ...configArguments]);
       });
   }
-}
-
-/**
- * Returns the path of the configuration file. If `config` is a folder, it becomes the working directory, so that relative
- * paths in its `grapevine.yaml` work wherever the folder was copied to.
- */
-function enterFolder(config: string, host: HostProcess): string {
-  if (statSync(config, { throwIfNoEntry: false })?.isDirectory() !== true) return config;
-  host.chdir(config);
-  return 'grapevine.yaml';
 }
 
 /**

@@ -1,18 +1,21 @@
-import { existsSync } from 'node:fs';
 import { TargetRules } from '../http/target-rules.ts';
 import { isOwnScope } from '../identity/own-scopes.ts';
 import { scopes } from '../identity/scopes.ts';
 import { allRoutes } from './all-routes.ts';
 import { bffWarnings } from './bff-routes.ts';
+import type { ConfigSources } from './load.ts';
+import { describeMisplaced, type MissingFile, missingFiles } from './missing-files.ts';
 import type { Config } from './schema.ts';
 
 /** Returns what is valid but probably a mistake. `options`: those that were written, without defaults. */
-export function configWarnings(config: Config, options: unknown): readonly string[] {
+export function configWarnings(config: Config, options: unknown, sources: ConfigSources): readonly string[] {
   return [
     ...bffWarnings(config.gateway),
     ...misspeltScopes(config.gateway),
     ...refusedEndpoints(config.webhooks),
-    ...missingFiles(options, []),
+    ...missingFiles(options).map((file) => describeMissing(file, sources.file)),
+    ...missingVoters(config.node),
+    ...ignoredVariables(config, sources.environment),
   ];
 }
 
@@ -47,11 +50,27 @@ function refusedEndpoints({ allowedAddresses, endpoints }: Config['webhooks']): 
   });
 }
 
-/** The name of every option with the path of a file ends with `File`. */
-function missingFiles(value: unknown, path: readonly string[]): string[] {
-  if (typeof value === 'object' && value !== null) {
-    return Object.entries(value).flatMap(([name, member]) => missingFiles(member, [...path, name]));
-  }
-  if (typeof value !== 'string' || !/^[a-z]+File$/i.test(path.at(-1) ?? '') || existsSync(value)) return [];
-  return [`${path.join('.')}: this machine has no file ${value}, or this user cannot reach it.`];
+function describeMissing(file: MissingFile, configFile: string | undefined): string {
+  return (
+    describeMisplaced(file, configFile) ??
+    `${file.option}: this machine has no file ${file.path}, or this user cannot reach it.`
+  );
+}
+
+function missingVoters({ seeds, queues }: Config['node']): string[] {
+  if (seeds.length === 0 || queues.voters.length > 0) return [];
+  return ['node.queues.voters is empty, so work queues, webhooks and the bridge are off. Name one or three nodes.'];
+}
+
+/** Only variables with two underscores in a row set options. */
+function ignoredVariables(config: Config, environment: ConfigSources['environment']): string[] {
+  const sections = Object.keys(config).map((name) => `GRAPEVINE_${name.replace(/[A-Z]/g, '_$&').toUpperCase()}_`);
+  // For a service `grapevine-gateway`, Kubernetes sets GRAPEVINE_GATEWAY_PORT=tcp://…, …_PORT_8080_TCP, …_SERVICE_HOST and others.
+  const injected = Object.entries(environment).flatMap(([name, value = '']) =>
+    name.endsWith('_PORT') && /^(tcp|udp):/.test(value) ? [name, name.replace(/PORT$/, 'SERVICE_')] : [],
+  );
+  return Object.keys(environment)
+    .filter((name) => !name.includes('__') && sections.some((start) => name.startsWith(start)))
+    .filter((name) => !injected.some((start) => name.startsWith(start)))
+    .map((name) => `${name} is ignored. Put two underscores after each section, as in GRAPEVINE_GATEWAY__PORT.`);
 }

@@ -1,6 +1,7 @@
 import { parseArgs } from 'node:util';
 import type { Logger } from 'pino';
 import { type ConfigSources, loadConfig } from '../config/load.ts';
+import { describeMisplaced, missingFiles } from '../config/missing-files.ts';
 import type { Config } from '../config/schema.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
 import { loopbackExceptions } from '../http/loopback-exceptions.ts';
@@ -52,7 +53,9 @@ export async function runService(service: Service, port: ServiceProcess): Promis
     const config = (await service.loadConfig?.()) ?? loadConfig(sources);
     name = service.instance?.(config) ?? name;
     const logger = createLogger({ name, level: config.log.level });
-    const { parts, ports, reload, ended } = await service.start(config, logger, sources);
+    const { parts, ports, reload, ended } = await service.start(config, logger, sources).catch((error: unknown) => {
+      throw misplacedFileError(error, config, sources) ?? error;
+    });
     // A child reports to its supervisor, which reports to systemd.
     const systemd = new SystemdNotifier(port.connected === undefined ? port.env : {}, (reason) => logger.error(reason));
     // Parts are stopped in reverse order.
@@ -72,6 +75,14 @@ export async function runService(service: Service, port: ServiceProcess): Promis
     port.stderr.write(`${name}: ${describe(error)}\n`);
     port.exit(1);
   }
+}
+
+/** Returns a better error if `error` is about a file that is beside the configuration file instead of in the working directory. */
+function misplacedFileError(error: unknown, config: Config, { file }: ConfigSources): GrapevineError | undefined {
+  if (!(error instanceof GrapevineError) || error.code !== 'CONFIG_INVALID') return undefined;
+  const missing = missingFiles(config).find(({ path }) => error.message.includes(path));
+  const message = missing && describeMisplaced(missing, file);
+  return message === undefined ? undefined : new GrapevineError('CONFIG_INVALID', message, { cause: error });
 }
 
 /** Messages of `GrapevineError` are meant for users. Any other error is a bug, so its stack is printed. */

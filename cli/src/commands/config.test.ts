@@ -1,0 +1,44 @@
+import assert from 'node:assert/strict';
+import { writeFile } from 'node:fs/promises';
+import { test } from 'node:test';
+import { grapevine } from '@grapevine/test/e2e/command.ts';
+import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
+import { runCommand } from './command.fixture.ts';
+
+async function warningsOf(text: string, env = {}): Promise<string> {
+  await using folder = await temporaryFolder();
+  await writeFile(`${folder.path}/g.yaml`, text);
+  const { code, stderr } = await runCommand(['config', 'check', `${folder.path}/g.yaml`], { env });
+  assert.equal(code, 0, stderr);
+  return stderr;
+}
+
+test('warns of a variable with one underscore after its section, unless Kubernetes has set it', async () => {
+  for (const name of ['GRAPEVINE_GATEWAY_PORT', 'GRAPEVINE_BFF_WEB_MAX_COST']) {
+    assert.match(await warningsOf('', { [name]: '9999' }), new RegExp(`warning: ${name} is ignored`));
+  }
+  const env = {
+    GRAPEVINE_GATEWAY__PORT: '9999',
+    GRAPEVINE_DATA_DIR: 'data',
+    GRAPEVINE_GATEWAY_PORT: 'tcp://10.0.0.1:8080',
+    GRAPEVINE_GATEWAY_PORT_8080_TCP_PORT: '8080',
+    GRAPEVINE_GATEWAY_SERVICE_HOST: '10.0.0.1',
+  };
+  assert.equal(await warningsOf('', env), '');
+});
+
+test('warns of a node that has seeds but no voters', async () => {
+  const seeds = "seeds: ['a.test:7201', 'b.test:7201']";
+  assert.match(await warningsOf(`node: {${seeds}}`), /node\.queues\.voters is empty, so work queues.* are off/);
+  assert.equal(await warningsOf(`node: {${seeds}, queues: {voters: [a]}}`), '');
+});
+
+test('checks a folder as services read it, and suggests the folder for a file in it', async () => {
+  await using folder = await temporaryFolder();
+  await runCommand(['init', '--out', folder.path, '--nodes', 'a.test']);
+  const host = `${folder.path}/a.test`;
+  const { ending, stdout, stderr } = await grapevine('config', 'check', host);
+  assert.deepEqual([ending, stdout, stderr], [0, `${host} is valid.\n`, '']);
+  const ofFile = await runCommand(['config', 'check', `${host}/grapevine.yaml`]);
+  assert.ok(ofFile.stderr.includes(`--config ${host}.`), ofFile.stderr);
+});

@@ -1,0 +1,25 @@
+import { existsSync } from 'node:fs';
+import { basename, dirname, resolve } from 'node:path';
+
+export interface MissingFile {
+  readonly option: string;
+  readonly path: string;
+}
+
+/** Returns the files that `options` name and this process cannot find. The name of every option with the path of a file ends with `File`. */
+export function missingFiles(options: unknown, names: readonly string[] = []): MissingFile[] {
+  if (typeof options === 'object' && options !== null) {
+    return Object.entries(options).flatMap(([name, member]) => missingFiles(member, [...names, name]));
+  }
+  if (typeof options !== 'string' || !/^[a-z]+File$/i.test(names.at(-1) ?? '') || existsSync(options)) return [];
+  return [{ option: names.join('.'), path: options }];
+}
+
+/** Says what to do if a missing file is beside the configuration file; undefined if it is not there either. */
+export function describeMisplaced({ option, path }: MissingFile, configFile: string | undefined): string | undefined {
+  if (configFile === undefined) return undefined;
+  const folder = dirname(configFile);
+  if (!existsSync(resolve(folder, path))) return undefined;
+  const alternative = basename(configFile) === 'grapevine.yaml' ? `, or start services with --config ${folder}` : '';
+  return `${option}: ${path} is in ${folder}, but paths are relative to the working directory. Change to that folder${alternative}.`;
+}
