@@ -39,6 +39,7 @@ test('checks a folder as services read it, and suggests the folder for a file in
   const host = `${folder.path}/a.test`;
   const { ending, stdout, stderr } = await grapevine('config', 'check', host);
   assert.deepEqual([ending, stdout, stderr], [0, `${host} is valid.\n`, '']);
+  assert.ok((await grapevine('config', 'check', folder.path)).stderr.includes(`${folder.path}/grapevine.yaml`));
   const ofFile = await runCommand(['config', 'check', `${host}/grapevine.yaml`]);
   assert.ok(ofFile.stderr.includes(`--config ${host}.`), ofFile.stderr);
 });

@@ -1,4 +1,5 @@
 import { statSync } from 'node:fs';
+import { join } from 'node:path';
 import type { HostProcess } from '../context.ts';
 
 /**
@@ -8,5 +9,5 @@ import type { HostProcess } from '../context.ts';
 export function enterFolder(config: string, host: HostProcess): string {
   if (statSync(config, { throwIfNoEntry: false })?.isDirectory() !== true) return config;
   host.chdir(config);
-  return 'grapevine.yaml';
+  return join(host.cwd(), 'grapevine.yaml');
 }
