@@ -12,7 +12,7 @@ const routes = [
 
 /** A gateway whose upstream never responds at `/poll`, and fails at `/fail`. */
 async function gatewayWithPolls(t, options = {}) {
-  const gateway = await startRunningGateway({ routes, ...options });
+  const gateway = await startRunningGateway({ routes, bffs: ['web'], ...options });
   t.after(() => gateway.stop());
   const polls = { open: 0 };
   gateway.web.respondWith((request, response) => {
