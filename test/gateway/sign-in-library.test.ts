@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { connect } from '@grapevine/client/connect.ts';
+import { memoryStorage } from '@grapevine/client/publishing/memory-storage.fixture.ts';
 import { type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
-import { memoryStorage } from '../e2e/grapevine-client/memory-storage.ts';
 import { CookieJar } from '../fixtures/cookie-jar.ts';
 import { startOpenIdProvider } from '../fixtures/openid-provider.ts';
 import { until } from '../fixtures/until.ts';

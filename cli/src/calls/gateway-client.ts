@@ -2,6 +2,7 @@ import { Audit } from '@grapevine/client/audit.ts';
 import type { SelectionQueries } from '@grapevine/client/reading/selection.ts';
 import { Subscriptions } from '@grapevine/client/reading/subscriptions.ts';
 import { Api, type Call } from '@grapevine/client/transport/api.ts';
+import type { ConnectionListener } from '@grapevine/client/transport/connection-state.ts';
 import { Streams } from '@grapevine/client/transport/streams.ts';
 import { type CellList, cellHeader, cellListSchema, cellsPath } from '@grapevine/shared/contracts/cells.ts';
 import type { Selection } from '@grapevine/shared/contracts/selection.ts';
@@ -80,7 +81,7 @@ export class GatewayClient {
     queries: SelectionQueries,
     { topics, onLost, ...options }: FollowOptions,
   ): AsyncGenerator<Event, void> {
-    const api = this.#api((error) => error && onLost(errorForUser(error, this.#target.url)));
+    const api = this.#api((error) => error?.retryable && onLost(errorForUser(error, this.#target.url)));
     const itemOf = (event: Event): Event => parseInput(schema, event, 'the response of the web API', 'UPSTREAM_FAILED');
     try {
       yield* new Subscriptions(api, new Streams(api)).follow({ queries, itemOf }, topics, options);
@@ -89,7 +90,7 @@ export class GatewayClient {
     }
   }
 
-  #api(onConnection: (error: Error | undefined) => void = () => undefined): Api {
+  #api(onConnection: ConnectionListener = () => undefined): Api {
     return new Api({ ...this.#target, onConnection, fetch: this.#fetch });
   }
 

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { beforeEach, describe, test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import { connect } from '../connect.ts';
+import { memoryStorage } from './memory-storage.fixture.ts';
 
 /** A client whose server refuses messages to the topic `full` while it has no `room`. */
 function setUp() {
@@ -20,16 +21,6 @@ function setUp() {
   };
   const onConnection = (error) => server.connection.push(error);
   return { server, client: connect({ url: 'http://gateway.invalid', token: 'token', fetch, onConnection }) };
-}
-
-function memoryStorage() {
-  const items = new Map();
-  return {
-    getItem: async (key) => items.get(key) ?? null,
-    setItem: async (key, value) => void items.set(key, value),
-    removeItem: async (key) => void items.delete(key),
-    getAllKeys: async () => [...items.keys()],
-  };
 }
 
 const numbers = (count) => Array.from({ length: count }, (_, i) => `${i}`);

@@ -145,16 +145,24 @@ export class Outbox {
 
   async #sendAll(): Promise<void> {
     const { signal } = this.#closed;
+    const { connection } = this.#api;
     for (let attempt = 0; this.#isStale && !signal.aborted; ) {
       try {
         this.#isStale = false;
-        while (await inOneTab(this.#name, () => this.#sendNext())) attempt = 0;
+        for (let mayHaveMore = true; mayHaveMore; attempt = 0) {
+          mayHaveMore = await inOneTab(this.#name, () => this.#sendNext());
+          if (attempt > 0 && !signal.aborted) connection.works(this);
+        }
         if (!this.#isStale && !signal.aborted) await this.#awaitRoom();
       } catch (error) {
         this.#isStale = true;
+        // Messages also wait if the token is refused, because a later one can send them. A session reports its own end.
+        if (error instanceof GrapevineError && error.code !== 'SIGNED_OUT') connection.fails(this, error);
+        else connection.remove(this);
         await pause(pauseMs(attempt++, error), signal).catch(() => undefined);
       }
     }
+    connection.remove(this);
     this.#sending = undefined;
   }
 

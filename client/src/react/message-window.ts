@@ -1,5 +1,6 @@
 import type { Grapevine, Message, Outbox, OutboxChange, Page, PageOptions, UnsentMessage } from '../connect.ts';
 import { pause } from '../transport/retry.ts';
+import { whenAborted } from '../transport/when-aborted.ts';
 import { History } from './history.ts';
 import { keepTrying } from './keep-trying.ts';
 import { isEdit, type ListedMessage, listOf, type WaitingMessage, writeHeader } from './message-list.ts';
@@ -19,6 +20,8 @@ export interface WindowView<Body> {
   readonly loadOlder: () => void;
   /** The consistency token after the newest message. Save it for `useUnread`. */
   readonly position: string | undefined;
+  /** Why `messages` is no longer live. */
+  readonly error: Error | undefined;
 }
 
 export interface WindowSource {
@@ -33,12 +36,15 @@ export class MessageWindow<Body> {
   readonly #source: WindowSource;
   readonly #show: (view: WindowView<Body>) => void;
   readonly #signal: AbortSignal;
+  /** Ends the reading of the topic. */
+  readonly #reading = new AbortController();
   readonly #history = new History<Body>();
   /** By idempotency key. */
   readonly #unsent = new Map<string, UnsentMessage<Body>>();
   #messages: readonly ListedMessage<Body>[] = [];
   /** Undefined until the first page has been read. */
   #position: string | undefined;
+  #error: Error | undefined;
   #willShow = false;
   #wantOlder = (): void => undefined;
   readonly #loadOlder = (): void => this.#wantOlder();
@@ -49,9 +55,16 @@ export class MessageWindow<Body> {
     this.#signal = signal;
   }
 
-  /** Rejects with the first error that a retry cannot solve. */
+  /** Stops reading at the first error that a retry cannot solve. The outbox still takes messages then, so it is still shown. */
   async follow(): Promise<void> {
-    await Promise.all([this.#followOutbox(), this.#followTopic()]);
+    whenAborted(this.#signal, () => this.#reading.abort());
+    try {
+      await Promise.all([this.#followOutbox(), this.#followTopic()]);
+    } catch (error) {
+      this.#reading.abort();
+      this.#error = error as Error;
+      this.#showSoon();
+    }
   }
 
   async #followTopic(): Promise<void> {
@@ -64,7 +77,7 @@ export class MessageWindow<Body> {
 
   async #followMessages(since: string): Promise<void> {
     const { client, topic } = this.#source;
-    for await (const message of client.subscribe<Body>(topic, { since, signal: this.#signal })) {
+    for await (const message of client.subscribe<Body>(topic, { since, signal: this.#reading.signal })) {
       this.#position = message.consistencyToken;
       this.#history.add(message);
       this.#noteArrival(message);
@@ -74,7 +87,7 @@ export class MessageWindow<Body> {
 
   async #followErasures(since: string): Promise<void> {
     const { client, topic } = this.#source;
-    for await (const { id } of client.erasures(topic, { since, signal: this.#signal })) {
+    for await (const { id } of client.erasures(topic, { since, signal: this.#reading.signal })) {
       this.#history.erase(id);
       this.#showSoon();
     }
@@ -100,7 +113,7 @@ export class MessageWindow<Body> {
 
   #read(place: PageOptions): Promise<Page<Body>> {
     const { client, topic, pageSize } = this.#source;
-    const signal = this.#signal;
+    const { signal } = this.#reading;
     return keepTrying(() => client.messages<Body>(topic, { ...place, last: pageSize, signal }), signal);
   }
 
@@ -153,10 +166,11 @@ export class MessageWindow<Body> {
     return {
       messages: this.#messages,
       waiting: unsent.filter((write) => !isEdit(write)),
-      isLoading: this.#position === undefined,
+      isLoading: this.#position === undefined && this.#error === undefined,
       hasOlder: older !== undefined,
       loadOlder: this.#loadOlder,
       position: this.#position,
+      error: this.#error,
     };
   }
 }

@@ -9,7 +9,7 @@ import { type Follow, useLive } from './use-live.ts';
 type SendOptions = Pick<PublishOptions, 'headers' | 'contentType'>;
 
 interface Writes<Body> {
-  /** Publishes a message with a key of its own. Resolves when it is in the outbox, or without one, when it is stored. */
+  /** Publishes a message with a key of its own. Resolves when it is in the outbox, or without one, when it is stored. Rejects an empty text. */
   readonly send: (body: Body | Blob | Uint8Array, options?: SendOptions) => Promise<void>;
   /** Replaces a message that has a key, in the same way. */
   readonly edit: (message: ListedMessage<Body>, body: Body | Blob | Uint8Array, options?: SendOptions) => Promise<void>;
@@ -20,8 +20,6 @@ interface Writes<Body> {
 export interface Messages<Body = unknown> extends WindowView<Body>, Writes<Body> {
   /** Removes a refused write from `waiting`. */
   readonly dismiss: (refused: WaitingMessage<Body>) => void;
-  /** Why the list is no longer live. */
-  readonly error: Error | undefined;
 }
 
 const loading: WindowView<never> = {
@@ -31,6 +29,7 @@ const loading: WindowView<never> = {
   hasOlder: false,
   loadOlder: () => undefined,
   position: undefined,
+  error: undefined,
 };
 
 /**
@@ -46,19 +45,20 @@ export function useMessages<Body = unknown>(
     (show, signal) => new MessageWindow({ client, outbox, topic, pageSize }, show, signal).follow(),
     [client, outbox, topic, pageSize],
   );
-  const { value = loading, error } = useLive(follow);
+  const { value = loading } = useLive(follow);
   const waiting = useMemo(
     () => [...(refused.filter((write) => write.topic === topic) as WaitingMessage<Body>[]), ...value.waiting],
     [refused, topic, value.waiting],
   );
-  const isLoading = value.isLoading && error === undefined;
-  return { ...value, ...useWrites<Body>(topic), waiting, dismiss, isLoading, error };
+  return { ...value, ...useWrites<Body>(topic), waiting, dismiss };
 }
 
 function useWrites<Body>(topic: string): Writes<Body> {
   const { client, outbox } = useProvided();
   return useMemo(() => {
     const write = async (key: string, body: unknown, options: SendOptions): Promise<void> => {
+      if (body === '')
+        throw new TypeError('An empty text would end the key of the message. To delete one, call remove.');
       const idempotencyKey = randomKey();
       const headers = { ...options.headers, [writeHeader]: idempotencyKey };
       await (outbox ?? client).publish(topic, body, { ...options, key, idempotencyKey, headers });

@@ -21,7 +21,8 @@ export interface ApiOptions {
   readonly token?: TokenSource;
   /**
    * Is called when calls fail and are retried, with the error, and without one as soon as they succeed again: for example to
-   * show that the application is offline. Gets `SIGNED_OUT` when the user's session has ended.
+   * show that the application is offline. An error that is not `retryable` needs other credentials: `SIGNED_OUT` when the user's
+   * session has ended, or why the outbox cannot send.
    */
   readonly onConnection?: (error: GrapevineError | undefined) => void;
   /** Replaces the platform's `fetch`. */
@@ -110,7 +111,10 @@ export class Api {
       try {
         return await this.#sendAuthorized(call, options);
       } catch (error) {
-        if (!(error instanceof GrapevineError && error.retryable)) throw error;
+        if (!(error instanceof GrapevineError)) throw error;
+        // A session reports its own end.
+        if (this.session === undefined && refusals.includes(error.code)) this.connection.stillFails(this, error);
+        if (!error.retryable) throw error;
         // A read that gets `NOT_YET` only waits for its messages, while other calls work.
         if (error.code !== 'NOT_YET') this.connection.fails(this, error);
         const waitMs = pauseMs(attempt, error);

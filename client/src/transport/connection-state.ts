@@ -4,7 +4,7 @@ export type ConnectionListener = (error: GrapevineError | undefined) => void;
 
 /** Combines the state of a client's parts, which are its calls and each subscription, and reports when the whole stops or resumes working. */
 export class ConnectionState {
-  readonly #failing = new Set<object>();
+  readonly #failing = new Map<object, GrapevineError>();
   readonly #listeners = new Set<ConnectionListener>();
   #error: GrapevineError | undefined;
 
@@ -19,15 +19,19 @@ export class ConnectionState {
     return () => void this.#listeners.delete(listener);
   }
 
-  /** An error that retries cannot solve is also reported during an outage, because the user has to act. */
   fails(part: object, error: GrapevineError): void {
-    this.#failing.add(part);
-    if (this.#error === undefined || !error.retryable) this.#report(error);
+    this.#failing.set(part, error);
+    this.#update();
+  }
+
+  /** Like `fails`, but only during an outage: otherwise it is enough that the call throws the error. */
+  stillFails(part: object, error: GrapevineError): void {
+    if (this.#error !== undefined) this.fails(part, error);
   }
 
   works(part: object): void {
     this.#failing.delete(part);
-    if (this.#error !== undefined && this.#failing.size === 0) this.#report(undefined);
+    if (this.#error !== undefined) this.#update();
   }
 
   /** Removes a part that has ended. Reports nothing, because this does not show that the connection works. */
@@ -35,7 +39,11 @@ export class ConnectionState {
     this.#failing.delete(part);
   }
 
-  #report(error: GrapevineError | undefined): void {
+  /** An outage is reported once, with its first error. One that retries cannot solve takes its place, because the user has to act. */
+  #update(): void {
+    const errors = [...this.#failing.values()];
+    const error = errors.filter(({ retryable }) => !retryable).pop() ?? errors[0];
+    if (error?.code === this.#error?.code || (error?.retryable && this.#error?.retryable)) return;
     this.#error = error;
     for (const listener of this.#listeners) listener(error);
   }

@@ -97,8 +97,9 @@ export async function sendJson(
     if (controller.signal.aborted) {
       throw new TransportError('timeout', `No response from ${url} within ${timeoutMs / 1_000} s.`, exchange);
     }
-    const failure = response === undefined ? 'no response' : 'incomplete response';
-    throw new TransportError(failure, `No response from ${url}: ${descriptionOf(error)}`, exchange);
+    const message = `No response from ${url}: ${descriptionOf(error)}`;
+    if (response !== undefined) throw new TransportError('incomplete response', message, exchange);
+    throw new TransportError('no response', withCorsHint(message, url), exchange);
   } finally {
     clearTimeout(timer);
     signal?.removeEventListener('abort', abort);
@@ -130,6 +131,13 @@ function resultOf(url: string, response: FetchResponse, text: string): unknown {
 function descriptionOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   return error.cause instanceof Error ? `${error.message}: ${error.cause.message}` : error.message;
+}
+
+/** Browsers do not tell a page whether CORS or the network has failed a request. Other platforms have no origin. */
+function withCorsHint(message: string, url: string): string {
+  const { origin } = globalThis;
+  if (origin === undefined || url.startsWith(`${origin}/`) || globalThis.navigator?.onLine === false) return message;
+  return `${message.replace(/\.$/, '')}. If the gateway is running, check that gateway.cors.origins has ${origin}.`;
 }
 
 function throwIfAborted(signal: AbortSignal | undefined): void {

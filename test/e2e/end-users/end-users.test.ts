@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { createGrpcTransport, Http2SessionManager } from '@connectrpc/connect-node';
 import { connect, type Grapevine, userKey } from '@grapevine/client/connect.ts';
+import { memoryStorage } from '@grapevine/client/publishing/memory-storage.fixture.ts';
 import { encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import { draftSchema } from '@grapevine/shared/contracts/message.ts';
@@ -18,7 +19,6 @@ import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
 import { errorOf, request } from '../clients.ts';
 import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
-import { memoryStorage } from '../grapevine-client/memory-storage.ts';
 import { nodeApis, untilRootsEqual } from '../node-api.ts';
 import { type Operation, publishedOperations } from './published-operations.ts';
 

@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { connect, type Grapevine, type PageFilter, type TokenSource } from '@grapevine/client/connect.ts';
+import { memoryStorage } from '@grapevine/client/publishing/memory-storage.fixture.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { errorOf, request } from '../clients.ts';
 import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
 import { grapevine as grapevineCommand } from '../command.ts';
-import { memoryStorage } from './memory-storage.ts';
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());

@@ -16,6 +16,7 @@ import {
   type RefusedMessage,
   type TokenSource,
 } from '@grapevine/client/connect.ts';
+import { memoryStorage } from '@grapevine/client/publishing/memory-storage.fixture.ts';
 import { connect as connectInNode } from '../../../bin/package/client-for-node.ts';
 import { lastingPort } from '../../fixtures/lasting-port.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
@@ -24,7 +25,6 @@ import { root } from '../../runner/test-files.ts';
 import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
 import { grapevine as grapevineCommand } from '../command.ts';
 import { openStreams } from '../subscriptions/kill-serving-nodes.ts';
-import { memoryStorage } from './memory-storage.ts';
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());

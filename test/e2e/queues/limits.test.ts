@@ -6,11 +6,11 @@ import { Code, createClient } from '@connectrpc/connect';
 import { createGrpcTransport, Http2SessionManager } from '@connectrpc/connect-node';
 import { Messages } from '@grapevine/bff-service/generated/grapevine/v1/messages_pb.ts';
 import { connect, type Grapevine, JobRejected } from '@grapevine/client/connect.ts';
+import { memoryStorage } from '@grapevine/client/publishing/memory-storage.fixture.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
 import { errorOf, request } from '../clients.ts';
 import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
-import { memoryStorage } from '../grapevine-client/memory-storage.ts';
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { connect, type Grapevine } from '@grapevine/client/connect.ts';
+import { memoryStorage } from '@grapevine/client/publishing/memory-storage.fixture.ts';
 import { MessageWindow } from '@grapevine/client/react/message-window.ts';
 import { followUnread } from '@grapevine/client/react/unread-count.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
@@ -17,10 +18,12 @@ const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
 let ada: Grapevine;
 let bob: Grapevine;
+let gateway: string;
 
 before(async () => {
   const { path: dataDir } = resources.use(await temporaryFolder());
   const cluster = resources.adopt(await startCluster({ dataDir, single: true, nodes: 1 }), stopCluster);
+  gateway = cluster.gateway;
   const key = await readTokenKey(join(dataDir, 'secrets'), 'EdDSA');
   const clientOf = async (subject) => {
     const scopes = ['messages:read', 'messages:post'];
@@ -97,4 +100,17 @@ test('a list that has dropped messages reads each of them again, with its edits'
     return !list.value.hasOlder;
   });
   assert.deepEqual(bodies(), ['edited', ...numbers(1, 1_099), 'last']);
+});
+
+test('a list that is no longer live still shows what waits in the outbox', async (t) => {
+  const topic = 'rooms/expired';
+  const client = connect({ url: gateway, token: 'expired' });
+  t.after(() => client.close());
+  const outbox = client.outbox({ storage: memoryStorage() });
+  const source = { client, outbox, topic, pageSize: 50 };
+  const list = mount(t, (show, signal) => new MessageWindow(source, show, signal).follow());
+  await until(() => list.value?.error?.code === 'UNAUTHENTICATED');
+  await outbox.publish(topic, 'Hello', { idempotencyKey: 'first', headers: { 'write-id': 'first' } });
+  await until(() => list.value.waiting.length === 1);
+  assert.deepEqual([list.value.waiting[0].body, list.value.isLoading], ['Hello', false]);
 });

@@ -1,4 +1,4 @@
-import type { OutboxStorage } from '@grapevine/client/connect.ts';
+import type { OutboxStorage } from './outbox-storage.ts';
 
 /** As React Native's AsyncStorage. */
 export function memoryStorage(): OutboxStorage {
