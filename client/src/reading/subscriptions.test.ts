@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import { decodeToken, encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
+import { simulateTime } from '@grapevine/test/fixtures/simulated-time.ts';
 import { connect } from '../connect.ts';
 
 const [kept, lost] = ['a'.repeat(32), 'b'.repeat(32)];
@@ -12,7 +13,7 @@ const failure = (code) => ({ message: code, extensions: { code } });
 
 /** Its server loses every message that it acknowledges. `server.fault` makes HTTP requests fail. */
 function start(context) {
-  context.mock.timers.enable({ apis: ['setTimeout', 'Date'] });
+  const pass = simulateTime(context);
   const server = { fault: undefined, requests: 0, subscribers: [], sockets: [] };
   const fetch = async (_url, { body }) => {
     server.requests++;
@@ -46,12 +47,6 @@ function start(context) {
   const onConnection = (error) => reported.push(error?.code ?? 'online');
   const client = connect({ url: 'http://gateway.invalid', token: 'token', fetch, WebSocket, onConnection });
   context.after(() => client.close());
-  const pass = async (seconds) => {
-    for (let i = 0; i < seconds * 4; i++) {
-      await turn();
-      context.mock.timers.tick(250);
-    }
-  };
   return { server, client, reported, pass };
 }
 

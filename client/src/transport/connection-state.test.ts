@@ -1,7 +1,7 @@
 /** What `onConnection` is told when the cause of a failure changes, with a server in memory and simulated time. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { setImmediate as turn } from 'node:timers/promises';
+import { simulateTime } from '@grapevine/test/fixtures/simulated-time.ts';
 import { connect } from '../connect.ts';
 import { memoryStorage } from '../publishing/memory-storage.fixture.ts';
 
@@ -10,18 +10,12 @@ const refusing = (status, code) => async () => Response.json({ code, detail: cod
 const responding = (result) => async () => Response.json({ results: [result] });
 
 function start(context, respond) {
-  context.mock.timers.enable({ apis: ['setTimeout', 'Date'] });
+  const pass = simulateTime(context);
   const server = { respond };
   const reported = [];
   const onConnection = (error) => reported.push(error?.code ?? 'online');
   const client = connect({ url: 'http://gateway.invalid', token: 't', fetch: () => server.respond(), onConnection });
   context.after(() => client.close());
-  const pass = async (seconds) => {
-    for (let i = 0; i < seconds * 4; i++) {
-      await turn();
-      context.mock.timers.tick(250);
-    }
-  };
   return { server, client, reported, pass };
 }
 
@@ -58,7 +52,7 @@ test('a call that fails at once is no outage', async (context) => {
   assert.deepEqual(reported, []);
 });
 
-test('when one cause has ended, the remaining one is reported', async (context) => {
+test('a refusal is no longer reported when the outbox fails for another reason', async (context) => {
   const { server, client, reported, pass } = start(context, refusing(403, 'FORBIDDEN'));
   const outbox = client.outbox({ storage: memoryStorage() });
   await outbox.publish('chat', 'Hello');
