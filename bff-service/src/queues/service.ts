@@ -37,6 +37,7 @@ import { callerOf, cutterOf } from '../rpc/rpc-call.ts';
 import { waitForCancellations } from './cancellations.ts';
 import { statusView, watchJobs } from './job-statuses.ts';
 import { groupOf, jobView, progressOf, resultView, settlementsOf } from './jobs.ts';
+import { leaseCallOf, leaseRequestHeader, leaseRequestIdSchema } from './lease-call.ts';
 import { waitForJobs } from './wait-for-jobs.ts';
 import { work } from './work.ts';
 
@@ -85,8 +86,19 @@ export function queuesService(ports: StreamPorts): ServiceImpl<typeof Queues> {
     async lease({ group, count, waitMs }, context) {
       const caller = callerOf(context, 'lease');
       const wait = parseInput(leaseRequestSchema, { count: given(count), waitMs }, 'request');
-      const jobs = await waitForJobs(ports, caller, groupOf(group), wait);
+      const header = context.requestHeader.get(leaseRequestHeader);
+      const leaseCall =
+        header === null
+          ? undefined
+          : leaseCallOf(caller, group, parseInput(leaseRequestIdSchema, header, leaseRequestHeader));
+      const jobs = await waitForJobs(ports, { ...caller, leaseCall }, groupOf(group), wait);
       return { jobs: jobs.map(jobView) };
+    },
+    async abandon({ group, leaseRequest }, context) {
+      const caller = callerOf(context, 'abandon');
+      const call = leaseCallOf(caller, group, parseInput(leaseRequestIdSchema, leaseRequest, 'lease_request'));
+      await cluster.call(caller, 'abandon', { group: groupOf(group), calls: [call] });
+      return {};
     },
     async settle({ group, settlements }, context) {
       const caller = callerOf(context, 'settle');

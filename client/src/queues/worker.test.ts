@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
-import { getEventListeners } from 'node:events';
+import { getEventListeners, once } from 'node:events';
 import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
+import { simulateTime } from '@grapevine/test/fixtures/simulated-time.ts';
 import { connect } from '../connect.ts';
 
 const message = {
@@ -133,9 +134,27 @@ test('workers and calls put only one listener on a signal that they share', asyn
   await pass(0);
   assert.equal(getEventListeners(stop.signal, 'abort').length, 1);
   stop.abort();
-  await pass(2_000);
+  await pass(6_000);
   await Promise.all([...working, defining]);
   assert.deepEqual(getEventListeners(stop.signal, 'abort'), []);
+});
+
+test('a stopping worker abandons the request that it sent last, and waits at most 5 s for that', async (t) => {
+  const passSeconds = simulateTime(t);
+  const [sent, abandoned] = [[], []];
+  const fetch = async (url, { headers, body, signal }) => {
+    if (url.endsWith('Abandon')) abandoned.push(JSON.parse(body).leaseRequest);
+    else if (sent.push(headers['grapevine-lease-request']) === 1) throw new TypeError('fetch failed');
+    await once(signal, 'abort');
+    throw signal.reason;
+  };
+  const client = connect({ url: 'http://gateway.invalid', token: 'token', fetch });
+  const working = client.queue('jobs').work(assert.fail);
+  await passSeconds(3);
+  client.close();
+  await passSeconds(5.5);
+  assert.equal(await Promise.race([working.then(() => 'ended'), turn('hangs')]), 'ended');
+  assert.deepEqual([new Set(sent).size, abandoned], [2, [sent[1]]]);
 });
 
 test('a late response to an extension does not replace a newer one', async (t) => {

@@ -1,25 +1,15 @@
-import { type MessageData, messageFrom } from '../message.ts';
+import { messageFrom } from '../message.ts';
 import type { Api } from '../transport/api.ts';
 import { handleWithin, settlementAfter } from './attempt.ts';
 import { CancellationWatch } from './cancellation-watch.ts';
 import { HeldLeases } from './held-leases.ts';
 import { type Job, JobCancelled, JobPostponed } from './job.ts';
 import { progressText, resultText } from './job-values.ts';
+import { type JobData, leaseJobs } from './lease-jobs.ts';
 import { ProgressReports } from './progress-reports.ts';
-import { callQueues, jobsPerCall, waitMs } from './queue-call.ts';
+import { jobsPerCall } from './queue-call.ts';
 import { type Settlement, Settlements } from './settlements.ts';
 import { LateSuccesses } from './worker-late-successes.ts';
-
-interface JobData {
-  readonly message: MessageData;
-  readonly receipt: string;
-  readonly fencingToken: string;
-  readonly attempt: number;
-  readonly leaseMs: number;
-  /** Empty or absent if there is none. */
-  readonly idempotencyKey?: string;
-  readonly keepsResult?: boolean;
-}
 
 /** The functions of the application, and how long `handle` may take. */
 export interface JobHandlers {
@@ -30,8 +20,6 @@ export interface JobHandlers {
 }
 
 export const maxConcurrency = jobsPerCall;
-/** If there are jobs, the server responds within this time, in milliseconds. */
-const jobsWithinMs = 1_000;
 
 /** Leases the jobs of a group, runs them, extends their leases meanwhile and settles them. */
 export class Worker {
@@ -93,39 +81,11 @@ export class Worker {
   }
 
   async #fetch(count: number): Promise<void> {
-    const { signal } = this.#stop;
-    const call = new AbortController();
-    const startMs = Date.now();
-    let timer: ReturnType<typeof setTimeout> | undefined;
-    // Jobs that are on their way would be lost until their leases end.
-    const end = (): void => {
-      timer = setTimeout(() => call.abort(), Math.max(0, startMs + jobsWithinMs - Date.now()));
-    };
-    signal.addEventListener('abort', end);
     try {
-      const body = { group: this.#group, count, waitMs };
-      const options = {
-        signal: call.signal,
-        retryForMs: Number.POSITIVE_INFINITY,
-        isLongPoll: true,
-        finishesResponse: true,
-      };
-      const { jobs } = (await callQueues(this.#api, 'Lease', body, options)) as { jobs: JobData[] };
-      if (signal.aborted) await this.#release(jobs);
-      else for (const job of jobs) void this.#process(job);
+      for (const job of await leaseJobs(this.#api, this.#group, count, this.#stop.signal)) void this.#process(job);
     } catch (error) {
-      if (!signal.aborted) this.#fail(error);
-    } finally {
-      clearTimeout(timer);
-      signal.removeEventListener('abort', end);
+      this.#fail(error);
     }
-  }
-
-  /** Hands back jobs that arrived after the end. Another worker gets them immediately. */
-  async #release(jobs: readonly JobData[]): Promise<void> {
-    if (jobs.length === 0) return;
-    const settlements = jobs.map(({ receipt }): Settlement => ({ receipt, outcome: 'OUTCOME_RELEASE' }));
-    await callQueues(this.#api, 'Settle', { group: this.#group, settlements }, { retryForMs: jobsWithinMs });
   }
 
   async #process(data: JobData): Promise<void> {

@@ -3,7 +3,7 @@ import { Coverage } from '../reading/consistency.ts';
 import { ConnectionState } from './connection-state.ts';
 import { CookieSession, sessionHeader } from './cookie-session.ts';
 import { Credentials, type TokenSource } from './credentials.ts';
-import { defaultTimeoutMs, type Fetch, type RequestOptions, sendJson } from './json-request.ts';
+import { defaultTimeoutMs, type Fetch, type JsonRequest, type RequestOptions, sendJson } from './json-request.ts';
 import { pause, pauseMs, unlessAborted } from './retry.ts';
 
 export const graphqlPath = '/web/graphql';
@@ -35,7 +35,8 @@ export interface Call {
   readonly path: string;
   /** Is sent as JSON. A function returns the body for each attempt. */
   readonly body?: unknown;
-  readonly headers?: Readonly<Record<string, string>>;
+  /** A function returns the headers for each attempt. */
+  readonly headers?: JsonRequest['headers'] | (() => JsonRequest['headers']);
   /**
    * Returns the error that a response contains although its status says success. With `mayRenew`, the error `FORBIDDEN` is not final: the call is
    * sent again with a new token, or if there is none, this function gets the same response without `mayRenew`.
@@ -163,7 +164,7 @@ export class Api {
       method,
       url: this.url + path,
       headers: {
-        ...headers,
+        ...(typeof headers === 'function' ? headers() : headers),
         ...(this.session === undefined ? { authorization: `Bearer ${token}` } : { [sessionHeader]: token }),
         ...(body === undefined ? {} : { 'content-type': 'application/json' }),
         accept: 'application/json',

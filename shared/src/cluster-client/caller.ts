@@ -9,4 +9,6 @@ export interface Caller {
   readonly deadlineMs?: number | undefined;
   /** Aborted when the caller has disconnected; ends its calls and streams. */
   readonly signal?: AbortSignal | undefined;
+  /** The id by which a worker can abandon its request for jobs. */
+  readonly leaseCall?: string | undefined;
 }

@@ -68,7 +68,8 @@ export class QueueCalls {
     const { group, count = 1, waitMs = 0, settlements = [] } = request as unknown as GroupRequest;
     let reported: Promise<void> | undefined;
     const beginAttempt = () => {
-      const call = toHex(this.#calls.random.bytes(8));
+      // Once the worker's id is reported, it gets no jobs.
+      const call = (reported === undefined ? caller.leaseCall : undefined) ?? toHex(this.#calls.random.bytes(8));
       const failed = (error: unknown): void => {
         if (mayHaveLeased(error)) reported = this.#lost.report(caller, group, call);
       };

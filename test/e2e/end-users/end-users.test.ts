@@ -48,7 +48,7 @@ const uses = {
     REST: `getConsistency setSchema removeSchema listGroups inspectGroup defineGroup removeGroup replayGroup listDeadLetters
       redriveDeadLetters redriveDeadLetter discardDeadLetter revoke listRevocations listAuditNodes listHeads getConsistencyProof getCheckpoint`,
     gRPC: `Cluster/Consistency Cluster/Compare Queues/Define Queues/Remove Queues/Lease Queues/Settle Queues/Extend Queues/Work
-      Queues/WaitForCancellations Queues/ListDeadLetters Queues/RedriveDeadLetter Queues/DiscardDeadLetter
+      Queues/Abandon Queues/WaitForCancellations Queues/ListDeadLetters Queues/RedriveDeadLetter Queues/DiscardDeadLetter
       Queues/ReportProgress Queues/Inspect Queues/Replay Queues/ListGroups Revocations/Revoke Revocations/ListRevocations
       Audit/ListNodes Audit/ListHeads Audit/GetConsistencyProof Audit/GetCheckpoint`,
   },

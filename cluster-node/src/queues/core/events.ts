@@ -149,6 +149,7 @@ export type GroupRequest = Exclude<Extract<QueueEvent, { ticket: number }>, { ty
  * - `no-owner`: no owner is known, or it has not started yet.
  * - `no-quorum`: this node owns the group, but cannot reach a majority of the voters.
  * - `not-confirmed`: the result depends on earlier records that a majority of the voters does not have yet.
+ * - `abandoned`: the sender of this call for messages has given it up.
  * - `different-topics`: the group exists with other topics, another filter or another order, which cannot change.
  * - `no-group`: the group was removed, or there is nothing to remove.
  * - `in-use`: a worker has the job.
@@ -160,6 +161,7 @@ export type Refusal =
   | 'no-owner'
   | 'no-quorum'
   | 'not-confirmed'
+  | 'abandoned'
   | 'different-topics'
   | 'no-group'
   | 'in-use'

@@ -87,7 +87,7 @@ export class GroupQueue {
     const promised = Array.from(this.#promised, ([ticket, [first]]) => ({ ticket, call: first?.lease?.call }));
     for (const want of [...this.#wants, ...promised].filter(({ call }) => isAbandoned(call))) {
       this.cancel(want.ticket, now);
-      effects.refuse(want.ticket, 'not-confirmed');
+      effects.refuse(want.ticket, 'abandoned');
     }
     const leased = this.inFlight.leased();
     const own = leased.flatMap((message) =>

@@ -153,7 +153,7 @@ export class OwnedSlot {
     switch (request.type) {
       case 'lease': {
         const { count, timeoutMs, call } = request;
-        if (abandoned.has(call)) effects.refuse(ticket, 'not-confirmed');
+        if (abandoned.has(call)) effects.refuse(ticket, 'abandoned');
         else queue.want({ ticket, count, deadlineMs: now.monotonicMs + timeoutMs, call });
         break;
       }

@@ -1,6 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { backoffMs } from '@grapevine/shared/resilience/backoff.ts';
+import type { Refusal } from '../core/events.ts';
 import { preferredOwner, slotOf } from '../core/slots.ts';
 import type { QueueDriver, QueueNode, QueueRequest, QueueResponse } from './queue-driver.ts';
 
@@ -19,8 +20,6 @@ const firstRetryMs = 5;
 const retryMs = 100;
 /** How long a response waits until enough voters have its records. BFFs wait for 10 s. */
 const confirmationMs = 8_000;
-
-type Refused = Extract<QueueResponse, { type: 'refused' }>;
 
 /** Sends requests that only the owner of a group can serve to the core. Waits while there is no owner, and throws refusals as errors for callers. */
 export class OwnerRequests {
@@ -55,7 +54,7 @@ export class OwnerRequests {
     return promise;
   }
 
-  /** Waits while the group has no owner, for `waitMs` or a little longer. */
+  /** Waits while the group has no owner, for `waitMs` or a little longer. The only refusal that it returns is `abandoned`. */
   async request(request: () => QueueRequest, waitMs: number, signals: readonly AbortSignal[]): Promise<QueueResponse> {
     const startedMs = performance.now();
     for (let retry = 0; ; retry++) {
@@ -64,11 +63,13 @@ export class OwnerRequests {
       this.#requireFirstOwner(group);
       const response = await this.#parts.driver.request(attempt, ...signals);
       if (response.type !== 'refused') return response;
-      const error = this.#errorOf(group, response);
+      const { why, owner } = response;
+      if (why === 'abandoned') return response;
+      const error = this.#errorOf(group, why, owner);
       const patienceMs = error.code === 'UNAVAILABLE' ? Math.max(waitMs, ownerWaitMs) : ownerWaitMs;
       const isTemporary = error.code === 'UNAVAILABLE' || error.code === 'NO_QUORUM';
       // The next owner may know of leases for this request. An error makes the BFF abandon them.
-      const mayHaveLeased = attempt.type === 'lease' && response.why === 'not-confirmed';
+      const mayHaveLeased = attempt.type === 'lease' && why === 'not-confirmed';
       const isEnded = mayHaveLeased || signals.some(({ aborted }) => aborted);
       if (!isTemporary || isEnded || performance.now() - startedMs >= patienceMs) throw error;
       const pauseMs = backoffMs({ firstMs: firstRetryMs, maxMs: retryMs }, retry);
@@ -99,7 +100,7 @@ export class OwnerRequests {
     if (owner !== undefined && owner !== nodeName) throw notOwner(group, owner);
   }
 
-  #errorOf(group: string, { why, owner: origin }: Refused): GrapevineError {
+  #errorOf(group: string, why: Exclude<Refusal, 'abandoned'>, origin: string | undefined): GrapevineError {
     const { driver } = this.#parts;
     const retry = { retryAfterSeconds: 1 };
     switch (why) {

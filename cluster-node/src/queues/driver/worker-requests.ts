@@ -95,7 +95,8 @@ export class WorkerRequests implements QueueService {
       const timeoutMs = (): number => (this.#parts.driver.isWorthWaiting(group) ? leftMs() : 0);
       const request = (): QueueRequest => ({ type: 'lease', group, count, timeoutMs: timeoutMs(), call });
       const response = await this.#activity.waitFor(group, principal, this.#owner.request(request, waitMs, signals));
-      const deliveries = response.type === 'leased' ? response.deliveries : [];
+      if (response.type !== 'leased') return { jobs: [] };
+      const { deliveries } = response;
       this.#parts.driver.jobChanges.noteJobs(group, deliveries);
       const topics = this.#parts.driver.queues.state(group)?.rules.topics ?? [];
       const stored = await this.#messages.read(topics, deliveries);

@@ -12,7 +12,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file grapevine/v1/queues.proto.
  */
 export const file_grapevine_v1_queues: GenFile = /*@__PURE__*/
-  fileDesc("ChlncmFwZXZpbmUvdjEvcXVldWVzLnByb3RvEgxncmFwZXZpbmUudjEi2gIKDURlZmluZVJlcXVlc3QSDQoFZ3JvdXAYASABKAkSDgoGdG9waWNzGAIgAygJEhQKB29yZGVyZWQYAyABKAhIAIgBARIUCgxtYXhfYXR0ZW1wdHMYBCABKA0SFQoNbWF4X2luX2ZsaWdodBgFIAEoDRITCgZwYXVzZWQYBiABKAhIAYgBARIWCg5za2lwX2JlZm9yZV9tcxgHIAEoBBIkCgZmaWx0ZXIYCCABKAsyFC5ncmFwZXZpbmUudjEuRmlsdGVyEisKCnJhdGVfbGltaXQYCSABKAsyFy5ncmFwZXZpbmUudjEuUmF0ZUxpbWl0EhYKCW1heF9kZXB0aBgKIAEoDUgCiAEBEhkKDGtlZXBfcmVzdWx0cxgLIAEoCEgDiAEBQgoKCF9vcmRlcmVkQgkKB19wYXVzZWRCDAoKX21heF9kZXB0aEIPCg1fa2VlcF9yZXN1bHRzIikKCVJhdGVMaW1pdBIMCgRqb2JzGAEgASgNEg4KBnBlcl9tcxgCIAEoDSIQCg5EZWZpbmVSZXNwb25zZSIeCg1SZW1vdmVSZXF1ZXN0Eg0KBWdyb3VwGAEgASgJIhAKDlJlbW92ZVJlc3BvbnNlIj0KDExlYXNlUmVxdWVzdBINCgVncm91cBgBIAEoCRINCgVjb3VudBgCIAEoDRIPCgd3YWl0X21zGAMgASgNIjAKDUxlYXNlUmVzcG9uc2USHwoEam9icxgBIAMoCzIRLmdyYXBldmluZS52MS5Kb2IivQEKA0pvYhImCgdtZXNzYWdlGAEgASgLMhUuZ3JhcGV2aW5lLnYxLk1lc3NhZ2USDwoHcmVjZWlwdBgCIAEoCRIVCg1mZW5jaW5nX3Rva2VuGAMgASgEEg8KB2F0dGVtcHQYBCABKA0SEAoIbGVhc2VfbXMYBSABKA0SFwoPaWRlbXBvdGVuY3lfa2V5GAYgASgJEhkKDGtlZXBzX3Jlc3VsdBgHIAEoCEgAiAEBQg8KDV9rZWVwc19yZXN1bHQiTQoNU2V0dGxlUmVxdWVzdBINCgVncm91cBgBIAEoCRItCgtzZXR0bGVtZW50cxgCIAMoCzIYLmdyYXBldmluZS52MS5TZXR0bGVtZW50IpsBCgpTZXR0bGVtZW50Eg8KB3JlY2VpcHQYASABKAkSJgoHb3V0Y29tZRgCIAEoDjIVLmdyYXBldmluZS52MS5PdXRjb21lEg4KBnJlYXNvbhgDIAEoCRIVCghkZWxheV9tcxgEIAEoDUgAiAEBEhAKCHBvc3Rwb25lGAUgASgIEg4KBnJlc3VsdBgKIAEoCUILCglfZGVsYXlfbXMiQQoOU2V0dGxlUmVzcG9uc2USLwoHcmVzdWx0cxgBIAMoDjIeLmdyYXBldmluZS52MS5TZXR0bGVtZW50UmVzdWx0IjAKDUV4dGVuZFJlcXVlc3QSDQoFZ3JvdXAYASABKAkSEAoIcmVjZWlwdHMYAiADKAkiIgoORXh0ZW5kUmVzcG9uc2USEAoIbGVhc2VfbXMYASADKA0iqgEKC1dvcmtSZXF1ZXN0Eg0KBWdyb3VwGAEgASgJEg8KB2NyZWRpdHMYAiABKA0SLQoLc2V0dGxlbWVudHMYAyADKAsyGC5ncmFwZXZpbmUudjEuU2V0dGxlbWVudBIuCghwcm9ncmVzcxgEIAMoCzIcLmdyYXBldmluZS52MS5Qcm9ncmVzc1JlcG9ydBIcChRyZXBvcnRfY2FuY2VsbGF0aW9ucxgFIAEoCCKMAQoMV29ya1Jlc3BvbnNlEh4KA2pvYhgBIAEoCzIRLmdyYXBldmluZS52MS5Kb2ISKQoHc2V0dGxlZBgCIAMoCzIYLmdyYXBldmluZS52MS5TZXR0bGVkSm9iEjEKDWNhbmNlbGxhdGlvbnMYAyADKAsyGi5ncmFwZXZpbmUudjEuQ2FuY2VsbGF0aW9uIk0KClNldHRsZWRKb2ISDwoHcmVjZWlwdBgBIAEoCRIuCgZyZXN1bHQYAiABKA4yHi5ncmFwZXZpbmUudjEuU2V0dGxlbWVudFJlc3VsdCJVChVSZXBvcnRQcm9ncmVzc1JlcXVlc3QSDQoFZ3JvdXAYASABKAkSLQoHcmVwb3J0cxgCIAMoCzIcLmdyYXBldmluZS52MS5Qcm9ncmVzc1JlcG9ydCIzCg5Qcm9ncmVzc1JlcG9ydBIPCgdyZWNlaXB0GAEgASgJEhAKCHByb2dyZXNzGAIgASgJIhgKFlJlcG9ydFByb2dyZXNzUmVzcG9uc2UiKgoNR2V0Sm9iUmVxdWVzdBINCgVncm91cBgBIAEoCRIKCgJpZBgCIAEoCSI2Cg5HZXRKb2JSZXNwb25zZRIkCgNqb2IYASABKAsyFy5ncmFwZXZpbmUudjEuSm9iU3RhdHVzIi4KEFdhdGNoSm9ic1JlcXVlc3QSDQoFZ3JvdXAYASABKAkSCwoDaWRzGAIgAygJIjkKEVdhdGNoSm9ic1Jlc3BvbnNlEiQKA2pvYhgBIAEoCzIXLmdyYXBldmluZS52MS5Kb2JTdGF0dXMiiQEKCUpvYlN0YXR1cxIKCgJpZBgBIAEoCRINCgVzdGF0ZRgCIAEoCRIQCghhdHRlbXB0cxgDIAEoDRILCgN3aHkYBCABKAkSEAoIdW50aWxfbXMYBSABKAQSDgoGcmVhc29uGAYgASgJEhAKCHByb2dyZXNzGAcgASgJEg4KBnJlc3VsdBgIIAEoCSItChBDYW5jZWxKb2JSZXF1ZXN0Eg0KBWdyb3VwGAEgASgJEgoKAmlkGAIgASgJIjkKEUNhbmNlbEpvYlJlc3BvbnNlEiQKA2pvYhgBIAEoCzIXLmdyYXBldmluZS52MS5Kb2JTdGF0dXMiTAobV2FpdEZvckNhbmNlbGxhdGlvbnNSZXF1ZXN0Eg0KBWdyb3VwGAEgASgJEg0KBWFmdGVyGAIgASgEEg8KB3dhaXRfbXMYAyABKA0iUQocV2FpdEZvckNhbmNlbGxhdGlvbnNSZXNwb25zZRIxCg1jYW5jZWxsYXRpb25zGAEgAygLMhouZ3JhcGV2aW5lLnYxLkNhbmNlbGxhdGlvbiIxCgxDYW5jZWxsYXRpb24SCgoCaWQYASABKAkSFQoNZmVuY2luZ190b2tlbhgCIAEoBCJFChZMaXN0RGVhZExldHRlcnNSZXF1ZXN0Eg0KBWdyb3VwGAEgASgJEg0KBWxpbWl0GAIgASgNEg0KBWFmdGVyGAMgASgJIlcKF0xpc3REZWFkTGV0dGVyc1Jlc3BvbnNlEi4KDGRlYWRfbGV0dGVycxgBIAMoCzIYLmdyYXBldmluZS52MS5EZWFkTGV0dGVyEgwKBG5leHQYAiABKAkiogEKCkRlYWRMZXR0ZXISCgoCaWQYASABKAkSEwoLb3JpZ2luYWxfaWQYAiABKAkSDQoFdG9waWMYAyABKAkSDgoGcmVhc29uGAQgASgJEhAKCGF0dGVtcHRzGAUgASgNEhEKCWZhaWxlZF9tcxgGIAEoBBILCgNrZXkYByABKAkSFAoMY29udGVudF90eXBlGAggASgJEgwKBGJvZHkYCSABKAkiNQoYUmVkcml2ZURlYWRMZXR0ZXJSZXF1ZXN0Eg0KBWdyb3VwGAEgASgJEgoKAmlkGAIgASgJIicKGVJlZHJpdmVEZWFkTGV0dGVyUmVzcG9uc2USCgoCaWQYASABKAkiNQoYRGlzY2FyZERlYWRMZXR0ZXJSZXF1ZXN0Eg0KBWdyb3VwGAEgASgJEgoKAmlkGAIgASgJIhsKGURpc2NhcmREZWFkTGV0dGVyUmVzcG9uc2UiPQoOSW5zcGVjdFJlcXVlc3QSDQoFZ3JvdXAYASABKAkSDQoFbGltaXQYAiABKA0SDQoFYWZ0ZXIYAyABKAkiqwMKD0luc3BlY3RSZXNwb25zZRIOCgZ0b3BpY3MYASADKAkSDwoHb3JkZXJlZBgCIAEoCBIUCgxtYXhfYXR0ZW1wdHMYAyABKA0SDQoFb3duZXIYBCABKAkSEQoJaW5fZmxpZ2h0GAUgASgNEjEKCXVuc2V0dGxlZBgGIAMoCzIeLmdyYXBldmluZS52MS5VbnNldHRsZWRNZXNzYWdlEgwKBG5leHQYByABKAkSFQoNbWF4X2luX2ZsaWdodBgIIAEoDRIOCgZwYXVzZWQYCSABKAgSDQoFZGVwdGgYCiABKAQSEQoJb2xkZXN0X21zGAsgASgEEhAKCHJldHJ5aW5nGAwgASgNEhQKDGRlYWRfbGV0dGVycxgNIAEoBBIkCgZmaWx0ZXIYDiABKAsyFC5ncmFwZXZpbmUudjEuRmlsdGVyEisKCnJhdGVfbGltaXQYDyABKAsyFy5ncmFwZXZpbmUudjEuUmF0ZUxpbWl0EhYKCW1heF9kZXB0aBgQIAEoDUgAiAEBEhQKDGtlZXBfcmVzdWx0cxgRIAEoCEIMCgpfbWF4X2RlcHRoIi8KDVJlcGxheVJlcXVlc3QSDQoFZ3JvdXAYASABKAkSDwoHZnJvbV9tcxgCIAEoBCIQCg5SZXBsYXlSZXNwb25zZSIxChFMaXN0R3JvdXBzUmVxdWVzdBINCgVsaW1pdBgBIAEoDRINCgVhZnRlchgCIAEoCSJHChJMaXN0R3JvdXBzUmVzcG9uc2USIwoGZ3JvdXBzGAEgAygLMhMuZ3JhcGV2aW5lLnYxLkdyb3VwEgwKBG5leHQYAiABKAkijgEKBUdyb3VwEgwKBG5hbWUYASABKAkSDgoGdG9waWNzGAIgAygJEg4KBnBhdXNlZBgDIAEoCBINCgVvd25lchgEIAEoCRINCgVkZXB0aBgFIAEoBBIRCglvbGRlc3RfbXMYBiABKAQSEAoIcmV0cnlpbmcYByABKA0SFAoMZGVhZF9sZXR0ZXJzGAggASgEIqEBChBVbnNldHRsZWRNZXNzYWdlEgoKAmlkGAEgASgJEg0KBXRvcGljGAIgASgJEgsKA2tleRgDIAEoCRIQCghhdHRlbXB0cxgEIAEoDRILCgN3aHkYBSABKAkSEAoIdW50aWxfbXMYBiABKAQSDgoGcmVhc29uGAcgASgJEg4KBmJlaGluZBgIIAEoCRIUCgxwdWJsaXNoZWRfbXMYCSABKAQqcAoHT3V0Y29tZRIXChNPVVRDT01FX1VOU1BFQ0lGSUVEEAASEAoMT1VUQ09NRV9ET05FEAESEQoNT1VUQ09NRV9SRVRSWRACEhIKDk9VVENPTUVfUkVKRUNUEAMSEwoPT1VUQ09NRV9SRUxFQVNFEAQqcAoQU2V0dGxlbWVudFJlc3VsdBIhCh1TRVRUTEVNRU5UX1JFU1VMVF9VTlNQRUNJRklFRBAAEh0KGVNFVFRMRU1FTlRfUkVTVUxUX1NFVFRMRUQQARIaChZTRVRUTEVNRU5UX1JFU1VMVF9MQVRFEAIy7goKBlF1ZXVlcxJDCgZEZWZpbmUSGy5ncmFwZXZpbmUudjEuRGVmaW5lUmVxdWVzdBocLmdyYXBldmluZS52MS5EZWZpbmVSZXNwb25zZRJDCgZSZW1vdmUSGy5ncmFwZXZpbmUudjEuUmVtb3ZlUmVxdWVzdBocLmdyYXBldmluZS52MS5SZW1vdmVSZXNwb25zZRJACgVMZWFzZRIaLmdyYXBldmluZS52MS5MZWFzZVJlcXVlc3QaGy5ncmFwZXZpbmUudjEuTGVhc2VSZXNwb25zZRJDCgZTZXR0bGUSGy5ncmFwZXZpbmUudjEuU2V0dGxlUmVxdWVzdBocLmdyYXBldmluZS52MS5TZXR0bGVSZXNwb25zZRJDCgZFeHRlbmQSGy5ncmFwZXZpbmUudjEuRXh0ZW5kUmVxdWVzdBocLmdyYXBldmluZS52MS5FeHRlbmRSZXNwb25zZRJBCgRXb3JrEhkuZ3JhcGV2aW5lLnYxLldvcmtSZXF1ZXN0GhouZ3JhcGV2aW5lLnYxLldvcmtSZXNwb25zZSgBMAESWwoOUmVwb3J0UHJvZ3Jlc3MSIy5ncmFwZXZpbmUudjEuUmVwb3J0UHJvZ3Jlc3NSZXF1ZXN0GiQuZ3JhcGV2aW5lLnYxLlJlcG9ydFByb2dyZXNzUmVzcG9uc2USSAoGR2V0Sm9iEhsuZ3JhcGV2aW5lLnYxLkdldEpvYlJlcXVlc3QaHC5ncmFwZXZpbmUudjEuR2V0Sm9iUmVzcG9uc2UiA5ACARJOCglXYXRjaEpvYnMSHi5ncmFwZXZpbmUudjEuV2F0Y2hKb2JzUmVxdWVzdBofLmdyYXBldmluZS52MS5XYXRjaEpvYnNSZXNwb25zZTABEkwKCUNhbmNlbEpvYhIeLmdyYXBldmluZS52MS5DYW5jZWxKb2JSZXF1ZXN0Gh8uZ3JhcGV2aW5lLnYxLkNhbmNlbEpvYlJlc3BvbnNlEm0KFFdhaXRGb3JDYW5jZWxsYXRpb25zEikuZ3JhcGV2aW5lLnYxLldhaXRGb3JDYW5jZWxsYXRpb25zUmVxdWVzdBoqLmdyYXBldmluZS52MS5XYWl0Rm9yQ2FuY2VsbGF0aW9uc1Jlc3BvbnNlEmMKD0xpc3REZWFkTGV0dGVycxIkLmdyYXBldmluZS52MS5MaXN0RGVhZExldHRlcnNSZXF1ZXN0GiUuZ3JhcGV2aW5lLnYxLkxpc3REZWFkTGV0dGVyc1Jlc3BvbnNlIgOQAgESZAoRUmVkcml2ZURlYWRMZXR0ZXISJi5ncmFwZXZpbmUudjEuUmVkcml2ZURlYWRMZXR0ZXJSZXF1ZXN0GicuZ3JhcGV2aW5lLnYxLlJlZHJpdmVEZWFkTGV0dGVyUmVzcG9uc2USZAoRRGlzY2FyZERlYWRMZXR0ZXISJi5ncmFwZXZpbmUudjEuRGlzY2FyZERlYWRMZXR0ZXJSZXF1ZXN0GicuZ3JhcGV2aW5lLnYxLkRpc2NhcmREZWFkTGV0dGVyUmVzcG9uc2USSwoHSW5zcGVjdBIcLmdyYXBldmluZS52MS5JbnNwZWN0UmVxdWVzdBodLmdyYXBldmluZS52MS5JbnNwZWN0UmVzcG9uc2UiA5ACARJDCgZSZXBsYXkSGy5ncmFwZXZpbmUudjEuUmVwbGF5UmVxdWVzdBocLmdyYXBldmluZS52MS5SZXBsYXlSZXNwb25zZRJUCgpMaXN0R3JvdXBzEh8uZ3JhcGV2aW5lLnYxLkxpc3RHcm91cHNSZXF1ZXN0GiAuZ3JhcGV2aW5lLnYxLkxpc3RHcm91cHNSZXNwb25zZSIDkAIBYgZwcm90bzM", [file_grapevine_v1_messages]);
+  fileDesc("ChlncmFwZXZpbmUvdjEvcXVldWVzLnByb3RvEgxncmFwZXZpbmUudjEi2gIKDURlZmluZVJlcXVlc3QSDQoFZ3JvdXAYASABKAkSDgoGdG9waWNzGAIgAygJEhQKB29yZGVyZWQYAyABKAhIAIgBARIUCgxtYXhfYXR0ZW1wdHMYBCABKA0SFQoNbWF4X2luX2ZsaWdodBgFIAEoDRITCgZwYXVzZWQYBiABKAhIAYgBARIWCg5za2lwX2JlZm9yZV9tcxgHIAEoBBIkCgZmaWx0ZXIYCCABKAsyFC5ncmFwZXZpbmUudjEuRmlsdGVyEisKCnJhdGVfbGltaXQYCSABKAsyFy5ncmFwZXZpbmUudjEuUmF0ZUxpbWl0EhYKCW1heF9kZXB0aBgKIAEoDUgCiAEBEhkKDGtlZXBfcmVzdWx0cxgLIAEoCEgDiAEBQgoKCF9vcmRlcmVkQgkKB19wYXVzZWRCDAoKX21heF9kZXB0aEIPCg1fa2VlcF9yZXN1bHRzIikKCVJhdGVMaW1pdBIMCgRqb2JzGAEgASgNEg4KBnBlcl9tcxgCIAEoDSIQCg5EZWZpbmVSZXNwb25zZSIeCg1SZW1vdmVSZXF1ZXN0Eg0KBWdyb3VwGAEgASgJIhAKDlJlbW92ZVJlc3BvbnNlIj0KDExlYXNlUmVxdWVzdBINCgVncm91cBgBIAEoCRINCgVjb3VudBgCIAEoDRIPCgd3YWl0X21zGAMgASgNIjAKDUxlYXNlUmVzcG9uc2USHwoEam9icxgBIAMoCzIRLmdyYXBldmluZS52MS5Kb2IiNgoOQWJhbmRvblJlcXVlc3QSDQoFZ3JvdXAYASABKAkSFQoNbGVhc2VfcmVxdWVzdBgCIAEoCSIRCg9BYmFuZG9uUmVzcG9uc2UivQEKA0pvYhImCgdtZXNzYWdlGAEgASgLMhUuZ3JhcGV2aW5lLnYxLk1lc3NhZ2USDwoHcmVjZWlwdBgCIAEoCRIVCg1mZW5jaW5nX3Rva2VuGAMgASgEEg8KB2F0dGVtcHQYBCABKA0SEAoIbGVhc2VfbXMYBSABKA0SFwoPaWRlbXBvdGVuY3lfa2V5GAYgASgJEhkKDGtlZXBzX3Jlc3VsdBgHIAEoCEgAiAEBQg8KDV9rZWVwc19yZXN1bHQiTQoNU2V0dGxlUmVxdWVzdBINCgVncm91cBgBIAEoCRItCgtzZXR0bGVtZW50cxgCIAMoCzIYLmdyYXBldmluZS52MS5TZXR0bGVtZW50IpsBCgpTZXR0bGVtZW50Eg8KB3JlY2VpcHQYASABKAkSJgoHb3V0Y29tZRgCIAEoDjIVLmdyYXBldmluZS52MS5PdXRjb21lEg4KBnJlYXNvbhgDIAEoCRIVCghkZWxheV9tcxgEIAEoDUgAiAEBEhAKCHBvc3Rwb25lGAUgASgIEg4KBnJlc3VsdBgKIAEoCUILCglfZGVsYXlfbXMiQQoOU2V0dGxlUmVzcG9uc2USLwoHcmVzdWx0cxgBIAMoDjIeLmdyYXBldmluZS52MS5TZXR0bGVtZW50UmVzdWx0IjAKDUV4dGVuZFJlcXVlc3QSDQoFZ3JvdXAYASABKAkSEAoIcmVjZWlwdHMYAiADKAkiIgoORXh0ZW5kUmVzcG9uc2USEAoIbGVhc2VfbXMYASADKA0iqgEKC1dvcmtSZXF1ZXN0Eg0KBWdyb3VwGAEgASgJEg8KB2NyZWRpdHMYAiABKA0SLQoLc2V0dGxlbWVudHMYAyADKAsyGC5ncmFwZXZpbmUudjEuU2V0dGxlbWVudBIuCghwcm9ncmVzcxgEIAMoCzIcLmdyYXBldmluZS52MS5Qcm9ncmVzc1JlcG9ydBIcChRyZXBvcnRfY2FuY2VsbGF0aW9ucxgFIAEoCCKMAQoMV29ya1Jlc3BvbnNlEh4KA2pvYhgBIAEoCzIRLmdyYXBldmluZS52MS5Kb2ISKQoHc2V0dGxlZBgCIAMoCzIYLmdyYXBldmluZS52MS5TZXR0bGVkSm9iEjEKDWNhbmNlbGxhdGlvbnMYAyADKAsyGi5ncmFwZXZpbmUudjEuQ2FuY2VsbGF0aW9uIk0KClNldHRsZWRKb2ISDwoHcmVjZWlwdBgBIAEoCRIuCgZyZXN1bHQYAiABKA4yHi5ncmFwZXZpbmUudjEuU2V0dGxlbWVudFJlc3VsdCJVChVSZXBvcnRQcm9ncmVzc1JlcXVlc3QSDQoFZ3JvdXAYASABKAkSLQoHcmVwb3J0cxgCIAMoCzIcLmdyYXBldmluZS52MS5Qcm9ncmVzc1JlcG9ydCIzCg5Qcm9ncmVzc1JlcG9ydBIPCgdyZWNlaXB0GAEgASgJEhAKCHByb2dyZXNzGAIgASgJIhgKFlJlcG9ydFByb2dyZXNzUmVzcG9uc2UiKgoNR2V0Sm9iUmVxdWVzdBINCgVncm91cBgBIAEoCRIKCgJpZBgCIAEoCSI2Cg5HZXRKb2JSZXNwb25zZRIkCgNqb2IYASABKAsyFy5ncmFwZXZpbmUudjEuSm9iU3RhdHVzIi4KEFdhdGNoSm9ic1JlcXVlc3QSDQoFZ3JvdXAYASABKAkSCwoDaWRzGAIgAygJIjkKEVdhdGNoSm9ic1Jlc3BvbnNlEiQKA2pvYhgBIAEoCzIXLmdyYXBldmluZS52MS5Kb2JTdGF0dXMiiQEKCUpvYlN0YXR1cxIKCgJpZBgBIAEoCRINCgVzdGF0ZRgCIAEoCRIQCghhdHRlbXB0cxgDIAEoDRILCgN3aHkYBCABKAkSEAoIdW50aWxfbXMYBSABKAQSDgoGcmVhc29uGAYgASgJEhAKCHByb2dyZXNzGAcgASgJEg4KBnJlc3VsdBgIIAEoCSItChBDYW5jZWxKb2JSZXF1ZXN0Eg0KBWdyb3VwGAEgASgJEgoKAmlkGAIgASgJIjkKEUNhbmNlbEpvYlJlc3BvbnNlEiQKA2pvYhgBIAEoCzIXLmdyYXBldmluZS52MS5Kb2JTdGF0dXMiTAobV2FpdEZvckNhbmNlbGxhdGlvbnNSZXF1ZXN0Eg0KBWdyb3VwGAEgASgJEg0KBWFmdGVyGAIgASgEEg8KB3dhaXRfbXMYAyABKA0iUQocV2FpdEZvckNhbmNlbGxhdGlvbnNSZXNwb25zZRIxCg1jYW5jZWxsYXRpb25zGAEgAygLMhouZ3JhcGV2aW5lLnYxLkNhbmNlbGxhdGlvbiIxCgxDYW5jZWxsYXRpb24SCgoCaWQYASABKAkSFQoNZmVuY2luZ190b2tlbhgCIAEoBCJFChZMaXN0RGVhZExldHRlcnNSZXF1ZXN0Eg0KBWdyb3VwGAEgASgJEg0KBWxpbWl0GAIgASgNEg0KBWFmdGVyGAMgASgJIlcKF0xpc3REZWFkTGV0dGVyc1Jlc3BvbnNlEi4KDGRlYWRfbGV0dGVycxgBIAMoCzIYLmdyYXBldmluZS52MS5EZWFkTGV0dGVyEgwKBG5leHQYAiABKAkiogEKCkRlYWRMZXR0ZXISCgoCaWQYASABKAkSEwoLb3JpZ2luYWxfaWQYAiABKAkSDQoFdG9waWMYAyABKAkSDgoGcmVhc29uGAQgASgJEhAKCGF0dGVtcHRzGAUgASgNEhEKCWZhaWxlZF9tcxgGIAEoBBILCgNrZXkYByABKAkSFAoMY29udGVudF90eXBlGAggASgJEgwKBGJvZHkYCSABKAkiNQoYUmVkcml2ZURlYWRMZXR0ZXJSZXF1ZXN0Eg0KBWdyb3VwGAEgASgJEgoKAmlkGAIgASgJIicKGVJlZHJpdmVEZWFkTGV0dGVyUmVzcG9uc2USCgoCaWQYASABKAkiNQoYRGlzY2FyZERlYWRMZXR0ZXJSZXF1ZXN0Eg0KBWdyb3VwGAEgASgJEgoKAmlkGAIgASgJIhsKGURpc2NhcmREZWFkTGV0dGVyUmVzcG9uc2UiPQoOSW5zcGVjdFJlcXVlc3QSDQoFZ3JvdXAYASABKAkSDQoFbGltaXQYAiABKA0SDQoFYWZ0ZXIYAyABKAkiqwMKD0luc3BlY3RSZXNwb25zZRIOCgZ0b3BpY3MYASADKAkSDwoHb3JkZXJlZBgCIAEoCBIUCgxtYXhfYXR0ZW1wdHMYAyABKA0SDQoFb3duZXIYBCABKAkSEQoJaW5fZmxpZ2h0GAUgASgNEjEKCXVuc2V0dGxlZBgGIAMoCzIeLmdyYXBldmluZS52MS5VbnNldHRsZWRNZXNzYWdlEgwKBG5leHQYByABKAkSFQoNbWF4X2luX2ZsaWdodBgIIAEoDRIOCgZwYXVzZWQYCSABKAgSDQoFZGVwdGgYCiABKAQSEQoJb2xkZXN0X21zGAsgASgEEhAKCHJldHJ5aW5nGAwgASgNEhQKDGRlYWRfbGV0dGVycxgNIAEoBBIkCgZmaWx0ZXIYDiABKAsyFC5ncmFwZXZpbmUudjEuRmlsdGVyEisKCnJhdGVfbGltaXQYDyABKAsyFy5ncmFwZXZpbmUudjEuUmF0ZUxpbWl0EhYKCW1heF9kZXB0aBgQIAEoDUgAiAEBEhQKDGtlZXBfcmVzdWx0cxgRIAEoCEIMCgpfbWF4X2RlcHRoIi8KDVJlcGxheVJlcXVlc3QSDQoFZ3JvdXAYASABKAkSDwoHZnJvbV9tcxgCIAEoBCIQCg5SZXBsYXlSZXNwb25zZSIxChFMaXN0R3JvdXBzUmVxdWVzdBINCgVsaW1pdBgBIAEoDRINCgVhZnRlchgCIAEoCSJHChJMaXN0R3JvdXBzUmVzcG9uc2USIwoGZ3JvdXBzGAEgAygLMhMuZ3JhcGV2aW5lLnYxLkdyb3VwEgwKBG5leHQYAiABKAkijgEKBUdyb3VwEgwKBG5hbWUYASABKAkSDgoGdG9waWNzGAIgAygJEg4KBnBhdXNlZBgDIAEoCBINCgVvd25lchgEIAEoCRINCgVkZXB0aBgFIAEoBBIRCglvbGRlc3RfbXMYBiABKAQSEAoIcmV0cnlpbmcYByABKA0SFAoMZGVhZF9sZXR0ZXJzGAggASgEIqEBChBVbnNldHRsZWRNZXNzYWdlEgoKAmlkGAEgASgJEg0KBXRvcGljGAIgASgJEgsKA2tleRgDIAEoCRIQCghhdHRlbXB0cxgEIAEoDRILCgN3aHkYBSABKAkSEAoIdW50aWxfbXMYBiABKAQSDgoGcmVhc29uGAcgASgJEg4KBmJlaGluZBgIIAEoCRIUCgxwdWJsaXNoZWRfbXMYCSABKAQqcAoHT3V0Y29tZRIXChNPVVRDT01FX1VOU1BFQ0lGSUVEEAASEAoMT1VUQ09NRV9ET05FEAESEQoNT1VUQ09NRV9SRVRSWRACEhIKDk9VVENPTUVfUkVKRUNUEAMSEwoPT1VUQ09NRV9SRUxFQVNFEAQqcAoQU2V0dGxlbWVudFJlc3VsdBIhCh1TRVRUTEVNRU5UX1JFU1VMVF9VTlNQRUNJRklFRBAAEh0KGVNFVFRMRU1FTlRfUkVTVUxUX1NFVFRMRUQQARIaChZTRVRUTEVNRU5UX1JFU1VMVF9MQVRFEAIytgsKBlF1ZXVlcxJDCgZEZWZpbmUSGy5ncmFwZXZpbmUudjEuRGVmaW5lUmVxdWVzdBocLmdyYXBldmluZS52MS5EZWZpbmVSZXNwb25zZRJDCgZSZW1vdmUSGy5ncmFwZXZpbmUudjEuUmVtb3ZlUmVxdWVzdBocLmdyYXBldmluZS52MS5SZW1vdmVSZXNwb25zZRJACgVMZWFzZRIaLmdyYXBldmluZS52MS5MZWFzZVJlcXVlc3QaGy5ncmFwZXZpbmUudjEuTGVhc2VSZXNwb25zZRJGCgdBYmFuZG9uEhwuZ3JhcGV2aW5lLnYxLkFiYW5kb25SZXF1ZXN0Gh0uZ3JhcGV2aW5lLnYxLkFiYW5kb25SZXNwb25zZRJDCgZTZXR0bGUSGy5ncmFwZXZpbmUudjEuU2V0dGxlUmVxdWVzdBocLmdyYXBldmluZS52MS5TZXR0bGVSZXNwb25zZRJDCgZFeHRlbmQSGy5ncmFwZXZpbmUudjEuRXh0ZW5kUmVxdWVzdBocLmdyYXBldmluZS52MS5FeHRlbmRSZXNwb25zZRJBCgRXb3JrEhkuZ3JhcGV2aW5lLnYxLldvcmtSZXF1ZXN0GhouZ3JhcGV2aW5lLnYxLldvcmtSZXNwb25zZSgBMAESWwoOUmVwb3J0UHJvZ3Jlc3MSIy5ncmFwZXZpbmUudjEuUmVwb3J0UHJvZ3Jlc3NSZXF1ZXN0GiQuZ3JhcGV2aW5lLnYxLlJlcG9ydFByb2dyZXNzUmVzcG9uc2USSAoGR2V0Sm9iEhsuZ3JhcGV2aW5lLnYxLkdldEpvYlJlcXVlc3QaHC5ncmFwZXZpbmUudjEuR2V0Sm9iUmVzcG9uc2UiA5ACARJOCglXYXRjaEpvYnMSHi5ncmFwZXZpbmUudjEuV2F0Y2hKb2JzUmVxdWVzdBofLmdyYXBldmluZS52MS5XYXRjaEpvYnNSZXNwb25zZTABEkwKCUNhbmNlbEpvYhIeLmdyYXBldmluZS52MS5DYW5jZWxKb2JSZXF1ZXN0Gh8uZ3JhcGV2aW5lLnYxLkNhbmNlbEpvYlJlc3BvbnNlEm0KFFdhaXRGb3JDYW5jZWxsYXRpb25zEikuZ3JhcGV2aW5lLnYxLldhaXRGb3JDYW5jZWxsYXRpb25zUmVxdWVzdBoqLmdyYXBldmluZS52MS5XYWl0Rm9yQ2FuY2VsbGF0aW9uc1Jlc3BvbnNlEmMKD0xpc3REZWFkTGV0dGVycxIkLmdyYXBldmluZS52MS5MaXN0RGVhZExldHRlcnNSZXF1ZXN0GiUuZ3JhcGV2aW5lLnYxLkxpc3REZWFkTGV0dGVyc1Jlc3BvbnNlIgOQAgESZAoRUmVkcml2ZURlYWRMZXR0ZXISJi5ncmFwZXZpbmUudjEuUmVkcml2ZURlYWRMZXR0ZXJSZXF1ZXN0GicuZ3JhcGV2aW5lLnYxLlJlZHJpdmVEZWFkTGV0dGVyUmVzcG9uc2USZAoRRGlzY2FyZERlYWRMZXR0ZXISJi5ncmFwZXZpbmUudjEuRGlzY2FyZERlYWRMZXR0ZXJSZXF1ZXN0GicuZ3JhcGV2aW5lLnYxLkRpc2NhcmREZWFkTGV0dGVyUmVzcG9uc2USSwoHSW5zcGVjdBIcLmdyYXBldmluZS52MS5JbnNwZWN0UmVxdWVzdBodLmdyYXBldmluZS52MS5JbnNwZWN0UmVzcG9uc2UiA5ACARJDCgZSZXBsYXkSGy5ncmFwZXZpbmUudjEuUmVwbGF5UmVxdWVzdBocLmdyYXBldmluZS52MS5SZXBsYXlSZXNwb25zZRJUCgpMaXN0R3JvdXBzEh8uZ3JhcGV2aW5lLnYxLkxpc3RHcm91cHNSZXF1ZXN0GiAuZ3JhcGV2aW5lLnYxLkxpc3RHcm91cHNSZXNwb25zZSIDkAIBYgZwcm90bzM", [file_grapevine_v1_messages]);
 
 /**
  * @generated from message grapevine.v1.DefineRequest
@@ -223,6 +223,43 @@ export const LeaseResponseSchema: GenMessage<LeaseResponse> = /*@__PURE__*/
   messageDesc(file_grapevine_v1_queues, 6);
 
 /**
+ * @generated from message grapevine.v1.AbandonRequest
+ */
+export type AbandonRequest = Message<"grapevine.v1.AbandonRequest"> & {
+  /**
+   * @generated from field: string group = 1;
+   */
+  group: string;
+
+  /**
+   * The header `Grapevine-Lease-Request` of a call by the same principal: 1 to 128 characters.
+   *
+   * @generated from field: string lease_request = 2;
+   */
+  leaseRequest: string;
+};
+
+/**
+ * Describes the message grapevine.v1.AbandonRequest.
+ * Use `create(AbandonRequestSchema)` to create a new message.
+ */
+export const AbandonRequestSchema: GenMessage<AbandonRequest> = /*@__PURE__*/
+  messageDesc(file_grapevine_v1_queues, 7);
+
+/**
+ * @generated from message grapevine.v1.AbandonResponse
+ */
+export type AbandonResponse = Message<"grapevine.v1.AbandonResponse"> & {
+};
+
+/**
+ * Describes the message grapevine.v1.AbandonResponse.
+ * Use `create(AbandonResponseSchema)` to create a new message.
+ */
+export const AbandonResponseSchema: GenMessage<AbandonResponse> = /*@__PURE__*/
+  messageDesc(file_grapevine_v1_queues, 8);
+
+/**
  * A message that one worker has.
  *
  * @generated from message grapevine.v1.Job
@@ -282,7 +319,7 @@ export type Job = Message<"grapevine.v1.Job"> & {
  * Use `create(JobSchema)` to create a new message.
  */
 export const JobSchema: GenMessage<Job> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 7);
+  messageDesc(file_grapevine_v1_queues, 9);
 
 /**
  * @generated from message grapevine.v1.SettleRequest
@@ -306,7 +343,7 @@ export type SettleRequest = Message<"grapevine.v1.SettleRequest"> & {
  * Use `create(SettleRequestSchema)` to create a new message.
  */
 export const SettleRequestSchema: GenMessage<SettleRequest> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 8);
+  messageDesc(file_grapevine_v1_queues, 10);
 
 /**
  * @generated from message grapevine.v1.Settlement
@@ -358,7 +395,7 @@ export type Settlement = Message<"grapevine.v1.Settlement"> & {
  * Use `create(SettlementSchema)` to create a new message.
  */
 export const SettlementSchema: GenMessage<Settlement> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 9);
+  messageDesc(file_grapevine_v1_queues, 11);
 
 /**
  * @generated from message grapevine.v1.SettleResponse
@@ -377,7 +414,7 @@ export type SettleResponse = Message<"grapevine.v1.SettleResponse"> & {
  * Use `create(SettleResponseSchema)` to create a new message.
  */
 export const SettleResponseSchema: GenMessage<SettleResponse> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 10);
+  messageDesc(file_grapevine_v1_queues, 12);
 
 /**
  * @generated from message grapevine.v1.ExtendRequest
@@ -401,7 +438,7 @@ export type ExtendRequest = Message<"grapevine.v1.ExtendRequest"> & {
  * Use `create(ExtendRequestSchema)` to create a new message.
  */
 export const ExtendRequestSchema: GenMessage<ExtendRequest> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 11);
+  messageDesc(file_grapevine_v1_queues, 13);
 
 /**
  * @generated from message grapevine.v1.ExtendResponse
@@ -420,7 +457,7 @@ export type ExtendResponse = Message<"grapevine.v1.ExtendResponse"> & {
  * Use `create(ExtendResponseSchema)` to create a new message.
  */
 export const ExtendResponseSchema: GenMessage<ExtendResponse> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 12);
+  messageDesc(file_grapevine_v1_queues, 14);
 
 /**
  * @generated from message grapevine.v1.WorkRequest
@@ -467,7 +504,7 @@ export type WorkRequest = Message<"grapevine.v1.WorkRequest"> & {
  * Use `create(WorkRequestSchema)` to create a new message.
  */
 export const WorkRequestSchema: GenMessage<WorkRequest> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 13);
+  messageDesc(file_grapevine_v1_queues, 15);
 
 /**
  * An empty one is a heartbeat. The first response is one.
@@ -498,7 +535,7 @@ export type WorkResponse = Message<"grapevine.v1.WorkResponse"> & {
  * Use `create(WorkResponseSchema)` to create a new message.
  */
 export const WorkResponseSchema: GenMessage<WorkResponse> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 14);
+  messageDesc(file_grapevine_v1_queues, 16);
 
 /**
  * @generated from message grapevine.v1.SettledJob
@@ -520,7 +557,7 @@ export type SettledJob = Message<"grapevine.v1.SettledJob"> & {
  * Use `create(SettledJobSchema)` to create a new message.
  */
 export const SettledJobSchema: GenMessage<SettledJob> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 15);
+  messageDesc(file_grapevine_v1_queues, 17);
 
 /**
  * @generated from message grapevine.v1.ReportProgressRequest
@@ -544,7 +581,7 @@ export type ReportProgressRequest = Message<"grapevine.v1.ReportProgressRequest"
  * Use `create(ReportProgressRequestSchema)` to create a new message.
  */
 export const ReportProgressRequestSchema: GenMessage<ReportProgressRequest> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 16);
+  messageDesc(file_grapevine_v1_queues, 18);
 
 /**
  * @generated from message grapevine.v1.ProgressReport
@@ -568,7 +605,7 @@ export type ProgressReport = Message<"grapevine.v1.ProgressReport"> & {
  * Use `create(ProgressReportSchema)` to create a new message.
  */
 export const ProgressReportSchema: GenMessage<ProgressReport> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 17);
+  messageDesc(file_grapevine_v1_queues, 19);
 
 /**
  * @generated from message grapevine.v1.ReportProgressResponse
@@ -581,7 +618,7 @@ export type ReportProgressResponse = Message<"grapevine.v1.ReportProgressRespons
  * Use `create(ReportProgressResponseSchema)` to create a new message.
  */
 export const ReportProgressResponseSchema: GenMessage<ReportProgressResponse> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 18);
+  messageDesc(file_grapevine_v1_queues, 20);
 
 /**
  * @generated from message grapevine.v1.GetJobRequest
@@ -605,7 +642,7 @@ export type GetJobRequest = Message<"grapevine.v1.GetJobRequest"> & {
  * Use `create(GetJobRequestSchema)` to create a new message.
  */
 export const GetJobRequestSchema: GenMessage<GetJobRequest> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 19);
+  messageDesc(file_grapevine_v1_queues, 21);
 
 /**
  * @generated from message grapevine.v1.GetJobResponse
@@ -622,7 +659,7 @@ export type GetJobResponse = Message<"grapevine.v1.GetJobResponse"> & {
  * Use `create(GetJobResponseSchema)` to create a new message.
  */
 export const GetJobResponseSchema: GenMessage<GetJobResponse> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 20);
+  messageDesc(file_grapevine_v1_queues, 22);
 
 /**
  * @generated from message grapevine.v1.WatchJobsRequest
@@ -646,7 +683,7 @@ export type WatchJobsRequest = Message<"grapevine.v1.WatchJobsRequest"> & {
  * Use `create(WatchJobsRequestSchema)` to create a new message.
  */
 export const WatchJobsRequestSchema: GenMessage<WatchJobsRequest> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 21);
+  messageDesc(file_grapevine_v1_queues, 23);
 
 /**
  * Without a job: a heartbeat.
@@ -665,7 +702,7 @@ export type WatchJobsResponse = Message<"grapevine.v1.WatchJobsResponse"> & {
  * Use `create(WatchJobsResponseSchema)` to create a new message.
  */
 export const WatchJobsResponseSchema: GenMessage<WatchJobsResponse> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 22);
+  messageDesc(file_grapevine_v1_queues, 24);
 
 /**
  * What has become of a job.
@@ -733,7 +770,7 @@ export type JobStatus = Message<"grapevine.v1.JobStatus"> & {
  * Use `create(JobStatusSchema)` to create a new message.
  */
 export const JobStatusSchema: GenMessage<JobStatus> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 23);
+  messageDesc(file_grapevine_v1_queues, 25);
 
 /**
  * @generated from message grapevine.v1.CancelJobRequest
@@ -757,7 +794,7 @@ export type CancelJobRequest = Message<"grapevine.v1.CancelJobRequest"> & {
  * Use `create(CancelJobRequestSchema)` to create a new message.
  */
 export const CancelJobRequestSchema: GenMessage<CancelJobRequest> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 24);
+  messageDesc(file_grapevine_v1_queues, 26);
 
 /**
  * @generated from message grapevine.v1.CancelJobResponse
@@ -774,7 +811,7 @@ export type CancelJobResponse = Message<"grapevine.v1.CancelJobResponse"> & {
  * Use `create(CancelJobResponseSchema)` to create a new message.
  */
 export const CancelJobResponseSchema: GenMessage<CancelJobResponse> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 25);
+  messageDesc(file_grapevine_v1_queues, 27);
 
 /**
  * @generated from message grapevine.v1.WaitForCancellationsRequest
@@ -805,7 +842,7 @@ export type WaitForCancellationsRequest = Message<"grapevine.v1.WaitForCancellat
  * Use `create(WaitForCancellationsRequestSchema)` to create a new message.
  */
 export const WaitForCancellationsRequestSchema: GenMessage<WaitForCancellationsRequest> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 26);
+  messageDesc(file_grapevine_v1_queues, 28);
 
 /**
  * @generated from message grapevine.v1.WaitForCancellationsResponse
@@ -824,7 +861,7 @@ export type WaitForCancellationsResponse = Message<"grapevine.v1.WaitForCancella
  * Use `create(WaitForCancellationsResponseSchema)` to create a new message.
  */
 export const WaitForCancellationsResponseSchema: GenMessage<WaitForCancellationsResponse> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 27);
+  messageDesc(file_grapevine_v1_queues, 29);
 
 /**
  * A worker that has this job with a lower fencing token should stop, and then settle it in any way: that frees its key.
@@ -850,7 +887,7 @@ export type Cancellation = Message<"grapevine.v1.Cancellation"> & {
  * Use `create(CancellationSchema)` to create a new message.
  */
 export const CancellationSchema: GenMessage<Cancellation> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 28);
+  messageDesc(file_grapevine_v1_queues, 30);
 
 /**
  * @generated from message grapevine.v1.ListDeadLettersRequest
@@ -881,7 +918,7 @@ export type ListDeadLettersRequest = Message<"grapevine.v1.ListDeadLettersReques
  * Use `create(ListDeadLettersRequestSchema)` to create a new message.
  */
 export const ListDeadLettersRequestSchema: GenMessage<ListDeadLettersRequest> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 29);
+  messageDesc(file_grapevine_v1_queues, 31);
 
 /**
  * @generated from message grapevine.v1.ListDeadLettersResponse
@@ -905,7 +942,7 @@ export type ListDeadLettersResponse = Message<"grapevine.v1.ListDeadLettersRespo
  * Use `create(ListDeadLettersResponseSchema)` to create a new message.
  */
 export const ListDeadLettersResponseSchema: GenMessage<ListDeadLettersResponse> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 30);
+  messageDesc(file_grapevine_v1_queues, 32);
 
 /**
  * A copy of a message that failed for good, in the topic `GROUP.dead`.
@@ -970,7 +1007,7 @@ export type DeadLetter = Message<"grapevine.v1.DeadLetter"> & {
  * Use `create(DeadLetterSchema)` to create a new message.
  */
 export const DeadLetterSchema: GenMessage<DeadLetter> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 31);
+  messageDesc(file_grapevine_v1_queues, 33);
 
 /**
  * @generated from message grapevine.v1.RedriveDeadLetterRequest
@@ -994,7 +1031,7 @@ export type RedriveDeadLetterRequest = Message<"grapevine.v1.RedriveDeadLetterRe
  * Use `create(RedriveDeadLetterRequestSchema)` to create a new message.
  */
 export const RedriveDeadLetterRequestSchema: GenMessage<RedriveDeadLetterRequest> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 32);
+  messageDesc(file_grapevine_v1_queues, 34);
 
 /**
  * @generated from message grapevine.v1.RedriveDeadLetterResponse
@@ -1013,7 +1050,7 @@ export type RedriveDeadLetterResponse = Message<"grapevine.v1.RedriveDeadLetterR
  * Use `create(RedriveDeadLetterResponseSchema)` to create a new message.
  */
 export const RedriveDeadLetterResponseSchema: GenMessage<RedriveDeadLetterResponse> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 33);
+  messageDesc(file_grapevine_v1_queues, 35);
 
 /**
  * @generated from message grapevine.v1.DiscardDeadLetterRequest
@@ -1037,7 +1074,7 @@ export type DiscardDeadLetterRequest = Message<"grapevine.v1.DiscardDeadLetterRe
  * Use `create(DiscardDeadLetterRequestSchema)` to create a new message.
  */
 export const DiscardDeadLetterRequestSchema: GenMessage<DiscardDeadLetterRequest> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 34);
+  messageDesc(file_grapevine_v1_queues, 36);
 
 /**
  * @generated from message grapevine.v1.DiscardDeadLetterResponse
@@ -1050,7 +1087,7 @@ export type DiscardDeadLetterResponse = Message<"grapevine.v1.DiscardDeadLetterR
  * Use `create(DiscardDeadLetterResponseSchema)` to create a new message.
  */
 export const DiscardDeadLetterResponseSchema: GenMessage<DiscardDeadLetterResponse> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 35);
+  messageDesc(file_grapevine_v1_queues, 37);
 
 /**
  * @generated from message grapevine.v1.InspectRequest
@@ -1081,7 +1118,7 @@ export type InspectRequest = Message<"grapevine.v1.InspectRequest"> & {
  * Use `create(InspectRequestSchema)` to create a new message.
  */
 export const InspectRequestSchema: GenMessage<InspectRequest> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 36);
+  messageDesc(file_grapevine_v1_queues, 38);
 
 /**
  * @generated from message grapevine.v1.InspectResponse
@@ -1198,7 +1235,7 @@ export type InspectResponse = Message<"grapevine.v1.InspectResponse"> & {
  * Use `create(InspectResponseSchema)` to create a new message.
  */
 export const InspectResponseSchema: GenMessage<InspectResponse> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 37);
+  messageDesc(file_grapevine_v1_queues, 39);
 
 /**
  * @generated from message grapevine.v1.ReplayRequest
@@ -1222,7 +1259,7 @@ export type ReplayRequest = Message<"grapevine.v1.ReplayRequest"> & {
  * Use `create(ReplayRequestSchema)` to create a new message.
  */
 export const ReplayRequestSchema: GenMessage<ReplayRequest> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 38);
+  messageDesc(file_grapevine_v1_queues, 40);
 
 /**
  * @generated from message grapevine.v1.ReplayResponse
@@ -1235,7 +1272,7 @@ export type ReplayResponse = Message<"grapevine.v1.ReplayResponse"> & {
  * Use `create(ReplayResponseSchema)` to create a new message.
  */
 export const ReplayResponseSchema: GenMessage<ReplayResponse> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 39);
+  messageDesc(file_grapevine_v1_queues, 41);
 
 /**
  * @generated from message grapevine.v1.ListGroupsRequest
@@ -1261,7 +1298,7 @@ export type ListGroupsRequest = Message<"grapevine.v1.ListGroupsRequest"> & {
  * Use `create(ListGroupsRequestSchema)` to create a new message.
  */
 export const ListGroupsRequestSchema: GenMessage<ListGroupsRequest> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 40);
+  messageDesc(file_grapevine_v1_queues, 42);
 
 /**
  * @generated from message grapevine.v1.ListGroupsResponse
@@ -1285,7 +1322,7 @@ export type ListGroupsResponse = Message<"grapevine.v1.ListGroupsResponse"> & {
  * Use `create(ListGroupsResponseSchema)` to create a new message.
  */
 export const ListGroupsResponseSchema: GenMessage<ListGroupsResponse> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 41);
+  messageDesc(file_grapevine_v1_queues, 43);
 
 /**
  * @generated from message grapevine.v1.Group
@@ -1347,7 +1384,7 @@ export type Group = Message<"grapevine.v1.Group"> & {
  * Use `create(GroupSchema)` to create a new message.
  */
 export const GroupSchema: GenMessage<Group> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 42);
+  messageDesc(file_grapevine_v1_queues, 44);
 
 /**
  * @generated from message grapevine.v1.UnsettledMessage
@@ -1418,7 +1455,7 @@ export type UnsettledMessage = Message<"grapevine.v1.UnsettledMessage"> & {
  * Use `create(UnsettledMessageSchema)` to create a new message.
  */
 export const UnsettledMessageSchema: GenMessage<UnsettledMessage> = /*@__PURE__*/
-  messageDesc(file_grapevine_v1_queues, 43);
+  messageDesc(file_grapevine_v1_queues, 45);
 
 /**
  * What became of a job.
@@ -1550,6 +1587,17 @@ export const Queues: GenService<{
     methodKind: "unary";
     input: typeof LeaseRequestSchema;
     output: typeof LeaseResponseSchema;
+  },
+  /**
+   * Hands back the jobs of a `Lease` call that the worker has cancelled, for example because it stops. Without this, jobs that were on their way wait until
+   * their leases end, and lose an attempt. To use it, send each `Lease` call with a new random id in the header `Grapevine-Lease-Request`.
+   *
+   * @generated from rpc grapevine.v1.Queues.Abandon
+   */
+  abandon: {
+    methodKind: "unary";
+    input: typeof AbandonRequestSchema;
+    output: typeof AbandonResponseSchema;
   },
   /**
    * Reports what became of jobs. A settled message is never delivered again. Repeating a call is harmless.

@@ -1,0 +1,69 @@
+import { type MessageData, randomKey } from '../message.ts';
+import type { Api } from '../transport/api.ts';
+import { callQueues, waitMs } from './queue-call.ts';
+import type { Settlement } from './settlements.ts';
+
+export interface JobData {
+  readonly message: MessageData;
+  readonly receipt: string;
+  readonly fencingToken: string;
+  readonly attempt: number;
+  readonly leaseMs: number;
+  /** Empty or absent if there is none. */
+  readonly idempotencyKey?: string;
+  readonly keepsResult?: boolean;
+}
+
+/** If there are jobs, the server responds within this time, in milliseconds. */
+const jobsWithinMs = 1_000;
+/** How long a stopping worker waits for the response to `Abandon`, in milliseconds. */
+const abandonMs = 5_000;
+
+/**
+ * Waits for up to `count` jobs. Once `stop` is aborted, it returns none, and hands back those that are on their way: they would wait until
+ * their leases end, and lose an attempt.
+ */
+export async function leaseJobs(api: Api, group: string, count: number, stop: AbortSignal): Promise<JobData[]> {
+  const call = new AbortController();
+  const startMs = Date.now();
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  const end = (): void => {
+    timer = setTimeout(() => call.abort(), Math.max(0, startMs + jobsWithinMs - Date.now()));
+  };
+  let leaseRequest: string | undefined;
+  const nameRequest = () => {
+    // A page would need the gateway's permission for this header.
+    if (globalThis.origin !== undefined) return {};
+    leaseRequest = randomKey();
+    return { 'grapevine-lease-request': leaseRequest };
+  };
+  stop.addEventListener('abort', end);
+  try {
+    const options = { signal: call.signal, retryForMs: Infinity, isLongPoll: true, finishesResponse: true };
+    const response = await callQueues(api, 'Lease', { group, count, waitMs }, options, nameRequest);
+    const { jobs } = response as { jobs: JobData[] };
+    if (!stop.aborted) return jobs;
+    await release(api, group, jobs);
+  } catch (error) {
+    if (!stop.aborted) throw error;
+    if (leaseRequest !== undefined) await abandon(api, group, leaseRequest);
+  } finally {
+    clearTimeout(timer);
+    stop.removeEventListener('abort', end);
+  }
+  return [];
+}
+
+async function release(api: Api, group: string, jobs: readonly JobData[]): Promise<void> {
+  if (jobs.length === 0) return;
+  const settlements = jobs.map(({ receipt }): Settlement => ({ receipt, outcome: 'OUTCOME_RELEASE' }));
+  await callQueues(api, 'Settle', { group, settlements }, { retryForMs: jobsWithinMs });
+}
+
+/** Releases the jobs of a request whose response was not received. Never rejects: servers of release 0.2.0 lack this method. */
+async function abandon(api: Api, group: string, leaseRequest: string): Promise<void> {
+  const call = new AbortController();
+  const timer = setTimeout(() => call.abort(), abandonMs);
+  await callQueues(api, 'Abandon', { group, leaseRequest }, { signal: call.signal, retryForMs: 0 }).catch(() => {});
+  clearTimeout(timer);
+}
