@@ -60,6 +60,12 @@ test('old owners and workers settle jobs without results, and old nodes keep the
   const silent = await add('good');
   await workOff(clientBy((await import(join(released, 'client/src/connect.ts'))).connect));
   assert.equal(await silent.result(), undefined);
+  // An old worker does not abandon its last request, which would take the next job.
+  await until('no request waits for jobs', async () => {
+    const json = { query: '{ queueGroup(name: "reports") { workers { waiting } } }' };
+    const { body } = await request(`${cluster.gateway}/web/graphql`, { token, json });
+    return body.data.queueGroup.workers.every(({ waiting }) => waiting === 0);
+  });
   const kept = await add('kept');
   await workOff(client);
   await add('interrupted');
