@@ -123,6 +123,7 @@ export class ClusterCalls {
     const deadline = Math.min(latest, caller.deadlineMs ?? latest);
     await this.#directory.ready();
     let outcome = await this.#tryNodes(caller, call, deadline);
+    if (this.clock.monotonicMs() >= deadline) outcome ??= new NodeFailure('timeout', 'no time was left for an attempt');
     if (outcome === undefined || (outcome instanceof NodeFailure && outcome.kind === 'refused')) {
       await pause(retryAfterMs * (0.5 + this.random.float()), caller.signal);
       outcome = (await this.#tryNodes(caller, call, deadline)) ?? outcome;

@@ -404,6 +404,12 @@ test('a call ends at the deadline of the caller, if that is earlier than the tim
   await client.stop();
 });
 
+test('a deadline that has passed before the first attempt is a timeout too', async () => {
+  await using under = await startClient(1);
+  const late = { ...ada, deadlineMs: systemClock.monotonicMs() - 1 };
+  await assert.rejects(under.client.call(late, 'listTopics', { limit: 1 }), withCode('UPSTREAM_TIMEOUT'));
+});
+
 test('a short deadline of the caller does not count against the node', async () => {
   await using slow = await startScriptedNode(() => undefined);
   const outcomes: string[] = [];
