@@ -62,9 +62,9 @@ test('old owners and workers settle jobs without results, and old nodes keep the
   assert.equal(await silent.result(), undefined);
   // An old worker does not abandon its last request, which would take the next job.
   await until('no request waits for jobs', async () => {
-    const json = { query: '{ queueGroup(name: "reports") { workers { waiting } } }' };
+    const json = { query: '{ queueGroup(name: "reports") { activity { waitingWorkers } } }' };
     const { body } = await request(`${cluster.gateway}/web/graphql`, { token, json });
-    return body.data.queueGroup.workers.every(({ waiting }) => waiting === 0);
+    return body.data.queueGroup.activity.waitingWorkers === 0;
   });
   const kept = await add('kept');
   await workOff(client);
