@@ -87,48 +87,49 @@ export async function nodeWithOneBlock({ relay, archive, contents }: Engine) {
   };
 }
 
-/** Archives a block and erases a message, with a fault in each phase. Returns whether the last fault was reached. */
-async function archiveAndErase(openNode: OpenNode, storing: Fault, erasing?: Fault): Promise<boolean> {
+/** Archives a block and erases a message, with a fault in each phase. */
+async function archiveAndErase(openNode: OpenNode, storing: Fault, erasing?: Fault): Promise<void> {
   await using node = await openNode();
   node.relay.inject(storing);
   await node.settle();
   if (erasing !== undefined) node.relay.inject(erasing);
   await node.erase();
   await node.settle();
-  const isReached = !node.relay.isPending;
   node.relay.inject(undefined);
   await node.assertOnlyErasedIsGone(JSON.stringify({ storing, erasing }));
-  return isReached;
+}
+
+/**
+ * Starts `archiveAndErase`, and resolves when it reaches its first fault or ends. Runs that are started like this, one after another, overlap
+ * mostly while they wait. Started all at once on a busy machine, they would keep each other beyond the archive's time limits.
+ */
+async function runUntilFault(openNode: OpenNode, storing: Fault, erasing?: Fault) {
+  const reached = Promise.withResolvers<boolean>();
+  const ended = archiveAndErase(openNode, { ...storing, onReached: () => reached.resolve(true) }, erasing);
+  return { isReached: await Promise.race([reached.promise, ended.then(() => false)]), ended };
 }
 
 const maxSteps = 480;
 
-interface FaultOptions {
-  /** Steps that are tried at the same time. */
-  readonly stepsAtOnce: number;
-  /** Longer than a request may take, so that a write arrives after it has failed. */
-  readonly delayMs: number;
-}
-
-export function describeFaults(openNode: OpenNode, { stepsAtOnce, delayMs }: FaultOptions): void {
+/** `delayMs` is longer than a request may take, so that a write arrives after it has failed. */
+export function describeFaults(openNode: OpenNode, { delayMs }: { readonly delayMs: number }): void {
   describe('nothing is lost and erased text is gone', { concurrency: true }, () => {
     for (const kind of faultKinds) {
       test(`after a fault at any step: ${kind}`, async () => {
-        const reached = new Set();
-        for (let first = 0; first < maxSteps && !reached.has(false); first += stepsAtOnce) {
-          const runs = Array.from({ length: stepsAtOnce }, (_, i) =>
-            archiveAndErase(openNode, { kind, skip: first + i, delayMs }),
-          );
-          for (const isReached of await Promise.all(runs)) reached.add(isReached);
-        }
-        assert.deepEqual(reached, new Set([true, false]));
+        const runs = [];
+        for (let skip = 0; skip < maxSteps && runs.at(-1)?.isReached !== false; skip++)
+          runs.push(await runUntilFault(openNode, { kind, skip, delayMs }));
+        await Promise.all(runs.map(({ ended }) => ended));
+        assert.deepEqual(new Set(runs.map(({ isReached }) => isReached)), new Set([true, false]));
       });
     }
 
     test('after two random faults', async () => {
       const random = new SeededRandom(1);
       const fault = () => ({ ...randomFault(random, 20), delayMs });
-      await Promise.all(Array.from({ length: 12 }, () => archiveAndErase(openNode, fault(), fault())));
+      const runs = [];
+      while (runs.length < 12) runs.push(await runUntilFault(openNode, fault(), fault()));
+      await Promise.all(runs.map(({ ended }) => ended));
     });
   });
 }

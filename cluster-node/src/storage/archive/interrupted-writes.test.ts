@@ -30,8 +30,8 @@ async function chunksIn(bucket) {
   return Promise.all(subjects.map((subject) => streams.getMessage(`OBJ_${bucket}`, { last_by_subj: subject })));
 }
 
-// Connecting, storing and erasing exchange about 40 chunks of bytes, and more on a busy machine. A request may take 2 s.
-describeFaults(openNode, { stepsAtOnce: 24, delayMs: 2_500 });
+// A request may take 2 s.
+describeFaults(openNode, { delayMs: 2_500 });
 
 test('an object that has lost its chunks is repaired from its previous version, without what was erased', async () => {
   await using node = await openNode();

@@ -64,7 +64,7 @@ describeFaults(
         .map(({ bytes }) => bytes.toString('latin1'));
     return nodeWithOneBlock({ relay, archive, contents });
   },
-  { stepsAtOnce: 16, delayMs: 3_500 },
+  { delayMs: 3_500 },
 );
 
 describe('a write that arrives after a purge is refused', () => {
