@@ -104,12 +104,19 @@ test('the Python worker does its jobs, and stops cleanly', async () => {
 test('the worker and the commands of the guide to work queues do what it says', async () => {
   const guide = await readFile(join(root, 'docs/queues.md'), 'utf8');
   const [, worker = assert.fail('no worker')] = /```js\n(.*?)```/s.exec(guide) ?? [];
-  // Users install the package. Its own test does the same; here, the sources take its place.
-  await writeFile(join(folder, 'worker.mjs'), worker.replace('grapevine/client', '@grapevine/client/connect.ts'));
-  const child = spawn(process.execPath, ['worker.mjs'], { cwd: folder, env: environment });
-  resources.defer(() => void child.kill());
   let printed = '';
-  for (const output of [child.stdout, child.stderr]) output.on('data', (text) => (printed += String(text)));
+  /** Starts a worker, and returns a function that stops it. */
+  const start = async (code) => {
+    // Users install the package. Its own test does the same; here, the sources take its place.
+    await writeFile(join(folder, 'worker.mjs'), code.replace('grapevine/client', '@grapevine/client/connect.ts'));
+    const child = spawn(process.execPath, ['worker.mjs'], { cwd: folder, env: environment });
+    const closed = once(child, 'close');
+    const stop = async () => void (child.kill() && (await closed));
+    resources.defer(stop);
+    for (const output of [child.stdout, child.stderr]) output.on('data', (text) => (printed += String(text)));
+    return stop;
+  };
+  const stopWorker = await start(worker);
   const shell = resources.adopt(new Shell(folder, environment), (one) => one.end());
   await shell.run(`grapevine() { node ${join(root, 'bin/grapevine.js')} "$@"; }`);
   const snippets = snippetsOf(guide);
@@ -118,9 +125,15 @@ test('the worker and the commands of the guide to work queues do what it says', 
     if (commands.includes('queue dead')) {
       const isDead = async (): Promise<boolean> => (await shell.run(commands)).includes('lost order');
       await until('the worker has rejected the job', isDead);
+      await until('the worker has done the other job', () => printed.includes('paid order-17'));
+    }
+    // The guide says to correct the cause first.
+    if (commands.includes('queue redrive')) {
+      await stopWorker();
+      await start(worker.replace(/.*throw new JobRejected.*/, ''));
     }
     const shown = await shell.run(commands);
     if (output !== undefined) assert.equal(masked(shown), masked(output), commands);
   }
-  await until('the worker has done the other job', () => printed.includes('paid order-17'));
+  await until('the corrected worker has done the redriven job', () => printed.includes('paid lost order'), 90_000);
 });

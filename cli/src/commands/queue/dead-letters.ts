@@ -11,7 +11,7 @@ import { messageId } from '../../terminal/message-id.ts';
 import { printableJson, printableLine } from '../../terminal/printable.ts';
 import { table } from '../../terminal/table.ts';
 import { wholeNumber } from '../../terminal/whole-number.ts';
-import { groupHelp, pathOf, requireGroup } from './group.ts';
+import { groupHelp, groupSchema, pathOf, requireGroup } from './group.ts';
 
 interface DeadOptions extends TargetOptions {
   readonly limit?: number;
@@ -88,11 +88,10 @@ Examples:
     const left = new Set<string>();
     let count = 0;
     // Jobs that fail again return to the list, so the command ends after as many as there were at first.
-    let total: number | undefined;
+    const { deadLetters: total } = await client.get(groupSchema, pathOf(group));
     for (;;) {
       const { redriven, refused, remaining } = await client.post(redriveSchema, `${pathOf(group)}/redrive`, {});
       count += redriven;
-      total ??= redriven + remaining;
       const news = refused.filter(({ id }) => !left.has(id));
       for (const { id, detail } of news) {
         left.add(id);

@@ -112,8 +112,12 @@ test('names the groups that exist if a name is misspelt, and changes nothing', a
     );
   }
   const nothing = { ...group, items: [], depth: 0, unsettled: [], redriven: 0, refused: [], remaining: 0, next: null };
-  for (const command of ['show', 'dead', 'redrive']) {
-    const { code, stdout, stderr } = await queue([command, 'invioces'], nothing, listed);
+  for (const [command, responses] of Object.entries({
+    show: [nothing],
+    dead: [nothing],
+    redrive: [nothing, nothing],
+  })) {
+    const { code, stdout, stderr } = await queue([command, 'invioces'], ...responses, listed);
     assert.deepEqual([code, stdout], [1, '']);
     assert.match(stderr, /there is no group invioces/);
   }
@@ -144,27 +148,37 @@ test('lists dead letters', async () => {
   assert.equal(requests[0]?.path, '/mobile/v1/queues/invoices/dead-letters?limit=5');
 });
 
-test('a redrive ends although its jobs fail again', async () => {
-  const again = { redriven: 2, refused: [], remaining: 2 };
-  const { code, stderr, requests } = await queue(['redrive', 'invoices'], again, again, again, {
-    ...again,
-    remaining: 0,
+test('a redrive leaves the letters of jobs that fail again while it runs', async () => {
+  let count = 0;
+  await using gateway = await fakeGateway(({ method }, response) => {
+    if (method === 'POST') count += 4;
+    sendJson(response, 200, method === 'POST' ? { redriven: 4, refused: [], remaining: 4 } : group);
   });
-  assert.deepEqual([code, requests.length], [1, 2]);
-  assert.match(stderr, /2 dead letters are left\. Jobs have failed while/);
+  const { code, stderr } = await runCommand(['queue', 'redrive', 'invoices', ...gateway.target]);
+  assert.deepEqual([code, count], [1, group.deadLetters]);
+  assert.match(stderr, /4 dead letters are left\. Jobs have failed while/);
 });
 
 test('redrives dead letters until none is left that can be published', async () => {
   const done = await queue(
     ['redrive', 'invoices'],
+    { ...group, deadLetters: 101 },
     { redriven: 100, refused: [], remaining: 1 },
     { redriven: 1, refused: [], remaining: 0 },
   );
   assert.deepEqual([done.code, done.stdout], [0, 'Published 101 messages once more.\n']);
   const refused = [{ id, code: 'SCHEMA_MISMATCH', detail: 'crates: expected a number.' }];
-  const partly = await queue(['redrive', 'invoices'], { redriven: 0, refused, remaining: 1 });
+  const partly = await queue(
+    ['redrive', 'invoices'],
+    { ...group, deadLetters: 1 },
+    { redriven: 0, refused, remaining: 1 },
+  );
   assert.equal(partly.code, 1);
-  assert.equal(partly.requests.length, 2, 'a letter that is refused again ends the command');
+  assert.equal(
+    partly.requests.filter(({ method }) => method === 'POST').length,
+    2,
+    'a letter that is refused again ends the command',
+  );
   assert.match(partly.stderr, /^a{64} stays: crates: expected a number\.\n.*one dead letter is left/);
 });
 
