@@ -25,7 +25,7 @@ const longest = [
 ];
 
 /** Beside other files, these take several times as long, and come near their deadlines. */
-const saturating = ['test/e2e/subscriptions/reconnection.long.test.ts'];
+const saturating = ['test/e2e/http2/http2.long.test.ts', 'test/e2e/subscriptions/reconnection.long.test.ts'];
 
 /** `long`: the files named `*.long.test.ts`. `short`: all other `*.test.ts` files. */
 export type Suite = 'short' | 'long';
