@@ -193,45 +193,37 @@ async function nextMessage(stream) {
   }
 }
 
-test('a subscriber that does not read gets SLOW_READER', async () => {
+test('a subscriber that does not read gets SLOW_READER', async (t) => {
+  // The shared service may still have streams of other tests. The limit is also the time to read the error, which a busy machine needs.
+  const own = await startServiceUnderTest(3, { slowReaderMs: 10_000 });
+  t.after(() => own.stop());
   const topic = 'flood';
-  const { consistencyToken: since } = await service.messages().list({ topic });
+  const { consistencyToken: since } = await own.messages().list({ topic });
   const body = 'x'.repeat(100_000);
-  for (let i = 0; i < 10; i++) await service.messages().publish({ message: { topic, body } });
-  // A client that is too slow for the error as well loses its connection. On a busy machine, that can happen to this one.
-  const last = await until(
-    'the subscriber gets an error',
-    async () => /\{"error":.*/.exec(await readAfterStall({ topic, since }))?.[0],
-    120_000,
-  );
-  const { error } = JSON.parse(last);
-  assert.deepEqual([error.code, error.details[0].debug.code], ['aborted', 'SLOW_READER']);
-});
-
-/** Subscribes, and reads the response only after the service has closed its stream from the nodes. */
-async function readAfterStall(subscription) {
-  const openStreams = () => service.nodeCluster.nodes.reduce((sum, { openStreams }) => sum + openStreams, 0);
-  await until('the streams of earlier subscribers are closed', () => openStreams() === 0);
+  for (let i = 0; i < 10; i++) await own.messages().publish({ message: { topic, body } });
   // The clients of the library read ahead. This one does not read at all, so the flow control of HTTP/2 stops the service.
-  const session = connect(service.url);
+  const session = connect(own.url);
   try {
-    const request = Buffer.from(JSON.stringify(subscription));
+    const request = Buffer.from(JSON.stringify({ topic, since }));
     const prefix = Buffer.alloc(5);
     prefix.writeUInt32BE(request.length, 1);
     const stream = session.request({
       ':method': 'POST',
       ':path': '/grapevine.v1.Messages/Subscribe',
       'content-type': 'application/connect+json',
-      ...service.identity(),
+      ...own.identity(),
     });
     stream.end(Buffer.concat([prefix, request]));
+    const openStreams = () => own.nodeCluster.nodes.reduce((sum, { openStreams }) => sum + openStreams, 0);
     await until(() => openStreams() > 0);
     await until(() => openStreams() === 0);
-    return await text(stream);
+    const [last] = /\{"error":.*/.exec(await text(stream)) ?? [''];
+    const { error } = JSON.parse(last);
+    assert.deepEqual([error.code, error.details[0].debug.code], ['aborted', 'SLOW_READER']);
   } finally {
     session.destroy();
   }
-}
+});
 
 test('when the service stops, streams end with an error that says how to continue', async () => {
   const stopping = await startServiceUnderTest(1);
