@@ -40,7 +40,8 @@ export class ProxyNetwork implements AsyncDisposable {
   readonly #entries: Entry[] = [];
   /** The side of each node; empty when all nodes can reach each other. */
   #sides: ReadonlyMap<number, number> = new Map();
-  #underWay = 0;
+  /** The timers of delayed datagrams. */
+  readonly #underWay = new Set<NodeJS.Timeout>();
 
   private constructor(options: ProxyOptions) {
     this.#options = options;
@@ -69,6 +70,8 @@ export class ProxyNetwork implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
+    // A send on a closed socket would throw.
+    for (const timer of this.#underWay) clearTimeout(timer);
     await Promise.all(this.#entries.map((entry) => entry.close()));
   }
 
@@ -98,20 +101,20 @@ export class ProxyNetwork implements AsyncDisposable {
     const copies = random.float() < duplication ? 2 : 1;
     this.counts.doubled += copies - 1;
     for (let copy = 0; copy < copies; copy++) {
-      if (random.float() < loss || this.#underWay === maxUnderWay) {
+      if (random.float() < loss || this.#underWay.size === maxUnderWay) {
         this.counts.lost++;
         continue;
       }
       this.counts.passed++;
-      this.#underWay++;
       const [least, most] = delayMs;
-      setTimeout(
+      const timer = setTimeout(
         () => {
-          this.#underWay--;
+          this.#underWay.delete(timer);
           socket.send(datagram, udpPort(to), '127.0.0.1', () => {});
         },
         least + (most - least) * random.float(),
       );
+      this.#underWay.add(timer);
     }
   }
 
