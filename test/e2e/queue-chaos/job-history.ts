@@ -13,15 +13,18 @@ export interface Repetitions {
   newOwner: number;
 }
 
-/** What workers reported about jobs. Tokens give the order of deliveries, whenever the reports arrive. */
+/** What workers reported about jobs, by their places in the logs. Tokens give the order of deliveries, whenever the reports arrive. */
 export class JobHistory {
   readonly #runs = new Map<string, Run[]>();
   readonly #settled = new Map<string, Token>();
+  readonly #bodies = new Set<string>();
 
   /** Adds a line of a worker. */
   add(line: string): void {
-    const [what, ...receipts] = line.split(' ');
-    for (const receipt of receipts) {
+    const [what, ...items] = line.split(' ');
+    for (const item of items) {
+      const [receipt = '', body] = item.split('=');
+      if (body !== undefined) this.#bodies.add(body);
       const [origin, seq, epoch, counter, attempt] = receipt.split('.');
       const job = `${origin}.${seq}`;
       const token = { epoch: Number(epoch), counter: Number(counter) };
@@ -38,8 +41,9 @@ export class JobHistory {
     return this.#settled.size;
   }
 
-  hasRun(job: string): boolean {
-    return this.#runs.has(job);
+  /** Goes by the body: if a retried publish has stored a job twice, the copy that it returned may never be delivered. */
+  hasRun(body: string): boolean {
+    return this.#bodies.has(body);
   }
 
   /** Jobs that were delivered after their settlement had been confirmed. */

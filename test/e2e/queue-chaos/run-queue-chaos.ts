@@ -17,6 +17,7 @@ import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
 import { ProxyNetwork } from '../chaos/proxy-network.ts';
 import { NodeFamily, type NodeProcess } from '../node-process.ts';
+import { endWithThisProcess } from '../started-processes.ts';
 import { JobHistory } from './job-history.ts';
 
 const nodeCount = 3;
@@ -27,6 +28,8 @@ const group = 'jobs';
 const publishBatch = 100;
 /** Jobs that are published but not settled, at most, so that the faults happen during the work and not before it. */
 const maxOpen = 5_000;
+/** Time between further batches once all jobs are published, in milliseconds, so that the last faults also find work. */
+const extraBatchMs = 500;
 /** On a busy machine, a process needs many seconds to start. Without a pause, the faults would only hit processes that start. */
 const progressMs = 60_000;
 /** Longest time without faults until all jobs are done, in milliseconds, on a busy machine. */
@@ -34,6 +37,7 @@ const finishMs = 300_000;
 
 export interface QueueChaosOptions {
   readonly seed: number;
+  /** More are added if the faults last longer than these take. */
   readonly jobs: number;
   /** Longest time in which faults happen. */
   readonly seconds: number;
@@ -89,6 +93,7 @@ export async function runQueueChaos({ seed, jobs, seconds, print }: QueueChaosOp
     const script = join(import.meta.dirname, 'worker/main.ts');
     const args = [script, keyFile, group, `${workersPerProcess}`, ...seeds];
     const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] });
+    endWithThisProcess(child, 'SIGKILL');
     createInterface(child.stdout).on('line', (line) => history.add(line));
     return child;
   };
@@ -96,7 +101,9 @@ export async function runQueueChaos({ seed, jobs, seconds, print }: QueueChaosOp
   resources.defer(() => {
     for (const worker of workers) worker.kill('SIGKILL');
   });
-  const publishing = publishJobs(client, jobs, history);
+  const faultsEnded = new AbortController();
+  resources.defer(() => faultsEnded.abort());
+  const publishing = publishJobs(client, jobs, history, faultsEnded.signal);
   const isOver = (): boolean => history.settled >= jobs * 0.95 || performance.now() - startedMs > seconds * 1_000;
   const kill = async (): Promise<void> => {
     const i = random.below(processes);
@@ -109,13 +116,17 @@ export async function runQueueChaos({ seed, jobs, seconds, print }: QueueChaosOp
     while (history.settled < before + 100 && performance.now() < untilMs) await delay(50);
   };
   await breakThings({ family, nodes, network, random, note, isOver, killWorkers: kill, progress });
+  faultsEnded.abort();
   const published = await publishing;
   const depth = async (): Promise<number> => (await client.call(operator, 'inspectGroup', { group, limit: 1 })).depth;
   note(`no more faults, ${history.settled} jobs are settled`);
   await until('all jobs are done', async () => (await depth().catch(() => 1)) === 0, finishMs);
   // The last reports may still be in the pipes.
-  const missing = (): string[] => published.filter((job) => !history.hasRun(job));
-  await until('the workers have reported', () => missing().length === 0);
+  const missing = (): string[] => published.filter((body) => !history.hasRun(body));
+  await until('the workers have reported', () => {
+    assert.deepEqual(missing(), [], 'jobs that have not run');
+    return true;
+  });
   assert.deepEqual(history.repeatedAfterSettlement(), [], 'jobs that ran again after their settlement');
   const { failedAttempt, newOwner } = history.repetitions();
   note(`all ${published.length} jobs are done; ${history.settled} confirmations reached a worker`);
@@ -127,27 +138,33 @@ export async function runQueueChaos({ seed, jobs, seconds, print }: QueueChaosOp
 
 const operator: Caller = { identity: { subject: 'operator', scopes } };
 
-/** Returns the places of the jobs. */
-async function publishJobs(client: ClusterClient, jobs: number, history: JobHistory): Promise<string[]> {
-  const places: string[] = [];
-  for (let number = 0; number < jobs; number += publishBatch) {
-    const messages = Array.from({ length: Math.min(publishBatch, jobs - number) }, (_, i) => {
-      const body = `job ${number + i}`;
+/** Returns the bodies of the jobs. */
+async function publishJobs(
+  client: ClusterClient,
+  jobs: number,
+  history: JobHistory,
+  faultsEnded: AbortSignal,
+): Promise<string[]> {
+  const bodies: string[] = [];
+  while (bodies.length < jobs || !faultsEnded.aborted) {
+    if (bodies.length >= jobs) await delay(extraBatchMs);
+    const messages = Array.from({ length: publishBatch }, (_, i) => {
+      const body = `job-${bodies.length + i}`;
       return { topic: group, body, idempotencyKey: body };
     });
     for (let isPublished = false; !isPublished; ) {
       try {
         // Two nodes, because the only one that has a job can be cut off until the end of the partition.
-        const { results } = await client.publish(operator, { messages, acks: 2 });
-        places.push(...results.map(({ origin, seq }) => `${origin}.${seq}`));
+        await client.publish(operator, { messages, acks: 2 });
+        bodies.push(...messages.map(({ body }) => body));
         isPublished = true;
       } catch {
         await delay(200);
       }
     }
-    while (places.length - history.settled > maxOpen) await delay(50);
+    while (bodies.length - history.settled > maxOpen) await delay(50);
   }
-  return places;
+  return bodies;
 }
 
 interface Breakable {

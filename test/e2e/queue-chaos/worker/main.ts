@@ -1,6 +1,6 @@
 /**
  * Workers that a test starts and kills: `node main.ts KEY_FILE GROUP WORKERS SEED_URL …`. They call nodes as a BFF does. Prints `run
- * RECEIPT …` when it gets jobs, and `settled RECEIPT …` when a node has confirmed their settlements.
+ * RECEIPT=BODY …` when it gets jobs, and `settled RECEIPT …` when a node has confirmed their settlements.
  */
 import process from 'node:process';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -25,17 +25,18 @@ const caller: Caller = { identity: { subject: 'worker', scopes: ['queues:work', 
 /** Some jobs fail, so that they are tried again. */
 const failureRate = 0.01;
 
-function report(what: string, receipts: readonly string[]): void {
-  if (receipts.length > 0) process.stdout.write(`${[what, ...receipts].join(' ')}\n`);
+/** Resolves when the line is in the pipe. While the pipe is full, lines wait in this process, and a kill would lose them. */
+async function report(what: string, items: readonly string[]): Promise<void> {
+  if (items.length > 0) await new Promise((written) => process.stdout.write(`${what} ${items.join(' ')}\n`, written));
 }
 
 async function work(): Promise<never> {
   for (;;) {
     try {
       const { jobs } = await cluster.call(caller, 'lease', { group, count: 20, waitMs: 5_000 });
-      report(
+      await report(
         'run',
-        jobs.map(({ receipt }) => receipt),
+        jobs.map(({ receipt, message }) => `${receipt}=${message.body}`),
       );
       await delay(systemRandom.float() * 20);
       if (jobs.length > 0) await settle(jobs);
@@ -54,7 +55,7 @@ async function settle(jobs: readonly Job[]): Promise<void> {
   );
   const { results } = await cluster.call(caller, 'settle', { group, settlements });
   const isDone = (i: number): boolean => results[i] === 'settled' && settlements[i]?.outcome === 'done';
-  report(
+  await report(
     'settled',
     settlements.filter((_, i) => isDone(i)).map(({ receipt }) => receipt),
   );
