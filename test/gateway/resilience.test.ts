@@ -193,14 +193,25 @@ describe('the remaining time', () => {
 
 describe('choosing among instances', () => {
   test('a slow one gets few requests, and the others share the rest', async () => {
-    await start(3);
-    upstreams[0]?.respondWith((_request, response) => void setTimeout(() => response.end(), 30));
-    const one = async (): Promise<void> => {
-      for (let count = 0; count < 20; count++) await gateway.fetch('/web/x');
-    };
+    await start(3, { deadlineMs: 60_000, upstreamTimeoutMs: 60_000 });
+    const allSent = Promise.withResolvers<void>();
+    let held = Promise.withResolvers<void>();
     // Without a clock, only the load shows it: the slow instance still has open requests.
-    await Promise.all(Array.from({ length: 6 }, one));
+    upstreams[0]?.respondWith((_request, response) => {
+      held.resolve();
+      void allSent.promise.then(() => response.end());
+    });
+    const responses = [];
+    for (let count = 0; count < 240; count++) {
+      held = Promise.withResolvers();
+      responses.push(gateway.fetch('/web/x'));
+      await Promise.race([responses.at(-1), held.promise]);
+    }
+    allSent.resolve();
+    await Promise.all(responses);
     const [slow = 0, ...fast] = upstreams.map((upstream) => upstream.started());
+    // It gets a request only if both random choices are it: about 27, instead of 80.
+    assert.ok(slow < 60, `${slow} requests`);
     for (const count of fast) assert.ok(count > slow, `${count} against ${slow}`);
   });
 
