@@ -7,7 +7,7 @@ export interface TestFiles {
   readonly unit: string[];
   /** Start whole clusters. */
   readonly endToEnd: string[];
-  /** Keep all cores busy by themselves. */
+  /** Need the cores for themselves. */
   readonly alone: string[];
 }
 
@@ -25,7 +25,11 @@ const longest = [
 ];
 
 /** Beside other files, these take several times as long, and come near their deadlines. */
-const saturating = ['test/e2e/http2/http2.long.test.ts', 'test/e2e/subscriptions/reconnection.long.test.ts'];
+const saturating = [
+  'test/e2e/http2/http2.long.test.ts',
+  'test/e2e/package/git-address.long.test.ts',
+  'test/e2e/subscriptions/reconnection.long.test.ts',
+];
 
 /** `long`: the files named `*.long.test.ts`. `short`: all other `*.test.ts` files. */
 export type Suite = 'short' | 'long';
