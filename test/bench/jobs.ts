@@ -77,7 +77,7 @@ export const jobs: Benchmark = {
     const contenders = [
       await contenderOf('grapevine', await clusters('ours')),
       await contenderOf(bull, { usual: redis, single: redis }),
-      await contenderOf(release, await clusters('released', releasedCheckout())),
+      await contenderOf(release, await clusters('released', releasedCheckout('0.2.0'))),
     ];
     const running = resources.move();
     return { parts: parts.length, contenders, close: () => running.disposeAsync() };

@@ -31,7 +31,7 @@ export const previousRelease: Benchmark = {
     const load = { clients, seconds, scriptFile: join(folder, 'load.lua') };
     const clusters = [
       await startDefaultCluster('grapevine', join(folder, 'ours')),
-      await startDefaultCluster(release, join(folder, 'released'), releasedCheckout()),
+      await startDefaultCluster(release, join(folder, 'released'), releasedCheckout('0.2.0')),
     ];
     const contenderOf = async (cluster: DefaultCluster): Promise<Contender> => {
       const requests = [...publishes, ...(await historyRequests(cluster))];

@@ -2,13 +2,13 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { release, releasedCheckout } from '../fixtures/released-checkout.ts';
+import { releasedCheckout } from '../fixtures/released-checkout.ts';
 import type { Benchmark } from './harness.ts';
 import { cpuMicroseconds, privateMegabytes } from './process-cost.ts';
 import { type DefaultCluster, startDefaultCluster } from './publish-path/default-cluster.ts';
 import { messagesPath, text, topic } from './publish-path/requests.ts';
 
-const against = `release ${release.version}`;
+const against = 'release 0.2.0';
 const perSecond = 25;
 /** In seconds. A measurement spans whole periods of the slowest regular work, the console's samples. */
 const complete = { seconds: 20, warmUpSeconds: 60 };
@@ -33,7 +33,7 @@ export const quiet: Benchmark = {
     const folder = mkdtempSync(join(tmpdir(), 'grapevine-bench-'));
     const clusters = [
       await startDefaultCluster('grapevine', join(folder, 'ours')),
-      await startDefaultCluster(against, join(folder, 'released'), releasedCheckout()),
+      await startDefaultCluster(against, join(folder, 'released'), releasedCheckout('0.2.0')),
     ];
     // At the same rate, because the code of a quiet cluster does not become as hot as that of a busy one.
     await Promise.all(clusters.map((cluster) => whilePublishing(cluster, warmUpSeconds)));

@@ -15,7 +15,7 @@ import { untilRootsEqual } from '../node-api.ts';
 import { MixedCluster } from '../previous-release/mixed-cluster.ts';
 import { tokenOf } from '../revocation/credentials.ts';
 
-const released = releasedCheckout();
+const released = releasedCheckout('0.2.0');
 const names = ['node-1', 'node-2', 'node-3'];
 const deadlineMs = 120_000;
 

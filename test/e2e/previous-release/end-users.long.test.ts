@@ -8,7 +8,7 @@ import { root } from '../../runner/test-files.ts';
 import { grapevine } from '../command.ts';
 import { MixedCluster } from './mixed-cluster.ts';
 
-const released = releasedCheckout();
+const released = releasedCheckout('0.2.0');
 const nodes = ['node-1', 'node-2', 'node-3'];
 const bffs = ['bff-web', 'bff-mobile'];
 

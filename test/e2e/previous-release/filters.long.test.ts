@@ -11,7 +11,7 @@ import { request } from '../clients.ts';
 import { grapevine } from '../command.ts';
 import { MixedCluster } from './mixed-cluster.ts';
 
-const released = releasedCheckout();
+const released = releasedCheckout('0.2.0');
 const nodes = ['node-1', 'node-2', 'node-3'];
 
 test('a filter is refused beside old nodes, and its group waits while the cluster is rolled back', async () => {

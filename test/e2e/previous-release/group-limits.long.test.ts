@@ -11,7 +11,7 @@ import { errorOf, request } from '../clients.ts';
 import { grapevine } from '../command.ts';
 import { MixedCluster } from './mixed-cluster.ts';
 
-const released = releasedCheckout();
+const released = releasedCheckout('0.2.0');
 const nodes = ['node-1', 'node-2', 'node-3'];
 
 test('limits are refused beside old nodes, old BFFs get 429, and a rollback keeps the limits', async () => {

@@ -13,7 +13,7 @@ import { request } from '../clients.ts';
 import { grapevine } from '../command.ts';
 import { MixedCluster } from './mixed-cluster.ts';
 
-const released = releasedCheckout();
+const released = releasedCheckout('0.2.0');
 
 test('old workers lose cancelled jobs, old owners do not deliver them, and old servers retry postponed ones', async () => {
   await using resources = new AsyncDisposableStack();

@@ -13,7 +13,7 @@ import { grapevine } from '../command.ts';
 import { untilRootsEqual } from '../node-api.ts';
 import { MixedCluster } from './mixed-cluster.ts';
 
-const released = releasedCheckout();
+const released = releasedCheckout('0.2.0');
 const nodes = ['node-1', 'node-2', 'node-3'];
 
 test('old owners and workers settle jobs without results, and old nodes keep the results of new ones', async () => {

@@ -11,7 +11,7 @@ import { untilRootsEqual } from '../node-api.ts';
 import { tokenOf, verdictOn } from '../revocation/credentials.ts';
 import { MixedCluster } from './mixed-cluster.ts';
 
-const released = releasedCheckout();
+const released = releasedCheckout('0.2.0');
 const nodes = ['node-1', 'node-2', 'node-3'];
 const bffs = ['bff-web', 'bff-mobile', 'bff-service'];
 

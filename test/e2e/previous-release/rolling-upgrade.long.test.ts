@@ -1,0 +1,140 @@
+/**
+ * A rolling upgrade from each earlier release, and the way back in the same order, so that every layer runs before both versions of the layer
+ * below. One application publishes and subscribes all the time. Each step continues with the cluster of the step before.
+ */
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { after, before, describe, test } from 'node:test';
+import { setInterval as ticks } from 'node:timers/promises';
+import { connect, type Grapevine } from '@grapevine/client/connect.ts';
+import { scopes } from '@grapevine/shared/identity/scopes.ts';
+import { type Release, releasedCheckout } from '../../fixtures/released-checkout.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import { until } from '../../fixtures/until.ts';
+import { root } from '../../runner/test-files.ts';
+import { grapevine } from '../command.ts';
+import { untilRootsEqual } from '../node-api.ts';
+import {
+  publishAndRead,
+  replicateAndErase,
+  type Target,
+  untilBffsRespond,
+  useGrpc,
+  useLibrary,
+  usePresence,
+  useWebSocket,
+  workOnQueue,
+} from './features.ts';
+import { MixedCluster } from './mixed-cluster.ts';
+
+/** Deadline for one feature on a busy machine, in milliseconds: a subscription that misses a message would wait for ever. */
+const checkMs = 90_000;
+const nodes = ['node-1', 'node-2', 'node-3'];
+const bffs = ['bff-web', 'bff-mobile', 'bff-service'];
+const steps = [
+  ['one new node beside two old ones', 'new', ['node-1']],
+  ['old BFFs on new nodes', 'new', ['node-2', 'node-3']],
+  ['an old gateway before new BFFs', 'new', bffs],
+  ['only new processes', 'new', ['gateway']],
+  ['two old nodes beside a new one, on data that new nodes wrote', 'old', ['node-1', 'node-2']],
+  ['new BFFs on old nodes', 'old', ['node-3']],
+  ['a new gateway before old BFFs', 'old', bffs],
+] as const;
+const oldBff = 'GRAPHQL_VALIDATION_FAILED';
+/** What a signal gets in each step. Release 0.2.0 has no presence. */
+const presenceErrors = {
+  '0.2.0': [oldBff, oldBff, undefined, undefined, undefined, 'UNAVAILABLE', oldBff],
+  '0.3.0': [],
+};
+
+for (const release of ['0.3.0', '0.2.0'] as const) describe(`with release ${release}`, () => upgradeFrom(release));
+
+function upgradeFrom(release: Release) {
+  const released = releasedCheckout(release);
+  const resources = new AsyncDisposableStack();
+  after(() => resources.disposeAsync());
+  let cluster: MixedCluster;
+  let target: Target;
+  let libraries: { readonly old: Grapevine; readonly new: Grapevine };
+  let application: Awaited<ReturnType<typeof startApplication>>;
+
+  before(async () => {
+    const { path: dataDir } = resources.use(await temporaryFolder());
+    cluster = resources.use(await MixedCluster.create(dataDir));
+    for (const layer of [nodes, bffs, ['gateway']]) await Promise.all(layer.map((name) => cluster.run(name, released)));
+    const { stdout } = await grapevine(
+      'token',
+      '--subject',
+      'operator',
+      '--scope',
+      scopes.join(' '),
+      '--data-dir',
+      dataDir,
+    );
+    target = { gateway: cluster.gateway, token: stdout.trim(), nodes: cluster.nodes };
+    const options = { url: target.gateway, token: target.token };
+    const releasedLibrary = await import(join(released, 'client/src/connect.ts'));
+    libraries = { old: releasedLibrary.connect(options), new: connect(options) };
+    for (const library of Object.values(libraries)) resources.defer(() => library.close());
+    application = await startApplication(releasedLibrary.connect(options));
+    resources.defer(application.close);
+  });
+
+  for (const [index, [name, age, processes]] of steps.entries()) {
+    test(name, async (t) => {
+      for (const process of processes) await cluster.run(process, age === 'new' ? root : released);
+      await untilBffsRespond(target);
+      const check = (what: string, use: (topic: string) => Promise<void>) =>
+        t.test(`${name}: ${what}`, { timeout: checkMs }, () => use(`step-${index}/${what.replaceAll(' ', '-')}`));
+      await check('REST and GraphQL', (topic) => publishAndRead(target, topic));
+      await check('WebSocket', (topic) => useWebSocket(target, topic));
+      await check('gRPC', (topic) => useGrpc(target, topic));
+      await check('replication and erasure', (topic) => replicateAndErase(target, topic));
+      const code = presenceErrors[release][index];
+      await check('presence', (topic) =>
+        code === undefined
+          ? usePresence(libraries.new, topic)
+          : assert.rejects(libraries.new.signal(topic, 1), { code }),
+      );
+      for (const [age, library] of Object.entries(libraries)) {
+        await check(`the ${age} library`, (topic) => useLibrary(library, topic));
+        await check(`a queue of the ${age} library`, (topic) => workOnQueue(library, topic));
+      }
+    });
+  }
+
+  test('the application received each of its messages once, all roots are equal, and no process logged an error', async () => {
+    const { acknowledged, received, errors } = application;
+    await application.stopPublishing();
+    assert.deepEqual(errors, []);
+    await until('the subscriber has all messages', () => received.length >= acknowledged.length);
+    assert.deepEqual(received.toSorted(), acknowledged.toSorted());
+    await untilRootsEqual(cluster.nodes);
+    for (const node of cluster.nodes) {
+      assert.deepEqual((await node.topic('steady')).map(({ id }) => id).toSorted(), acknowledged.toSorted(), node.name);
+    }
+    assert.deepEqual(cluster.errors, []);
+  });
+}
+
+/** Publishes five messages a second, and records which were acknowledged and which it received. */
+async function startApplication(library: Grapevine) {
+  const [acknowledged, received, errors] = [[], [], []] as [string[], string[], unknown[]];
+  const subscription = library.subscribe('steady');
+  let isOver = false;
+  const publish = async () => {
+    for await (const _ of ticks(200)) {
+      if (isOver) return;
+      acknowledged.push((await library.publish('steady', acknowledged.length, { key: 'counter' })).id);
+    }
+  };
+  const receive = async () => {
+    for await (const { id } of subscription) received.push(id);
+  };
+  const [publishing] = [publish(), receive()].map((work) => work.catch((error) => errors.push(error)));
+  const stopPublishing = () => {
+    isOver = true;
+    return publishing;
+  };
+  return { acknowledged, received, errors, stopPublishing, close: () => library.close() };
+}
