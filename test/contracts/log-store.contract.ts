@@ -4,6 +4,7 @@ import { describe, test } from 'node:test';
 import { nodeTreeHash } from '@grapevine/cluster-node/replication/crypto/node-tree-hash.ts';
 import type { CheckedSegment } from '@grapevine/cluster-node/storage/store/log-store.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { TopicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import { toHex } from '@grapevine/shared/log/bytes.ts';
 import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import { inclusionProof, rootAt } from '@grapevine/shared/merkle/tree-reader.ts';
@@ -279,24 +280,45 @@ export function describeLogStore(name: string, open: () => Promise<StoreUnderTes
       assert.equal(views.page({ topic: 'a', limit: 9, direction: 'forward' }).items.length, 1);
     });
 
-    withStore('searches a limited part of the logs for a rare topic, and reports that there is more', async (store) => {
-      const { log, views } = store;
-      const origin = new OriginLog('a');
-      for (let i = 0; i < 20; i++) await log.commit([origin.segment(messages(256))]);
-      await log.commit([origin.segment([{ topic: 'rare' }])]);
-      let vector: ReadonlyMap<string, number> = new Map();
-      const found: string[] = [];
-      let calls = 0;
-      for (let more = true; more; calls++) {
-        const batch = views.since(vector, new Set(['rare', 'none']), 5);
-        assert.ok((batch.vector.get(origin.id) ?? 0) > (vector.get(origin.id) ?? 0), 'every call makes progress');
-        found.push(...batch.items.map(({ entry }) => entry.topic));
-        ({ vector, more } = batch);
-      }
-      assert.deepEqual(found, ['rare']);
-      assert.ok(calls > 1);
-      assert.deepEqual(vector, views.vector());
-    });
+    withStore(
+      'searches a limited part of the logs for a rare message, and reports that there is more',
+      async (store) => {
+        const { log, views } = store;
+        const origin = new OriginLog('a');
+        for (let i = 0; i < 20; i++) await log.commit([origin.segment(messages(256))]);
+        await log.commit([origin.segment([{ topic: 'rare' }])]);
+        let vector: ReadonlyMap<string, number> = new Map();
+        const found: string[] = [];
+        let calls = 0;
+        for (let more = true; more; calls++) {
+          const batch = views.since(vector, new Set(['rare', 'news']), 5, undefined, ({ topic }) => topic === 'rare');
+          assert.ok((batch.vector.get(origin.id) ?? 0) > (vector.get(origin.id) ?? 0), 'every call makes progress');
+          found.push(...batch.items.map(({ entry }) => entry.topic));
+          ({ vector, more } = batch);
+        }
+        assert.deepEqual(found, ['rare']);
+        assert.ok(calls > 1);
+        assert.deepEqual(vector, views.vector());
+      },
+    );
+
+    withStore(
+      'finds a rare topic in one read, by name or pattern, however many messages came before',
+      async (store) => {
+        const { log, views } = store;
+        const origins = [new OriginLog('a'), new OriginLog('b')];
+        for (const origin of origins) {
+          await log.commit(Array.from({ length: 12 }, () => origin.segment(messages(256))));
+          await log.commit([origin.segment([{ topic: 'rare/1' }]), origin.segment(messages(9))]);
+        }
+        for (const { items, vector, more } of [
+          views.since(new Map(), new Set(['rare/1', 'none']), 5),
+          views.since(new Map(), new Set(), 5, new TopicAccess(['rare/*'])),
+        ]) {
+          assert.deepEqual([items.map(({ entry }) => entry.seq), vector, more], [[3072, 3072], views.vector(), false]);
+        }
+      },
+    );
 
     test('matches a simple model of the views, for any order of arrival', async () => {
       await fc.assert(

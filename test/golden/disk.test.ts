@@ -10,7 +10,7 @@ import { noteFork } from '@grapevine/cluster-node/integrity/forks/fork-log.ts';
 import { nodeTreeHash } from '@grapevine/cluster-node/replication/crypto/node-tree-hash.ts';
 import { withoutBody } from '@grapevine/cluster-node/replication/wire/archived-record.ts';
 import { decodeSegment } from '@grapevine/cluster-node/replication/wire/segment.ts';
-import { restartProgress, writeAgeCursor, writeCut } from '@grapevine/cluster-node/storage/retention/progress.ts';
+import { resumeProgress, writeAgeCursor, writeCut } from '@grapevine/cluster-node/storage/retention/progress.ts';
 import { encodeStoredSegment } from '@grapevine/cluster-node/storage/store/archived-segment.ts';
 import { changesLength, decodeChanges, encodeChanges } from '@grapevine/cluster-node/storage/store/changes.ts';
 import {
@@ -66,7 +66,7 @@ async function observed(): Promise<z.infer<typeof schema>> {
   const damage = { ...stretch, reason: 'Ü', bytes: Uint8Array.of(1, 2, 3) };
   await store.log.maintain((batch) => putQuarantined(batch, damage));
   await store.log.maintain((batch) => {
-    restartProgress(batch, new Uint8Array(32).fill(7), 1_700_000_000_000, false);
+    resumeProgress(batch, new Uint8Array(32).fill(7), 1_700_000_000_000);
     writeAgeCursor(batch, 3_600, early.id, 256);
     writeCut(batch, 'a', { hlc: startHlc, origin: early.id, seq: 5 });
   });

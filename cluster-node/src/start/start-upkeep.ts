@@ -7,6 +7,7 @@ import { signOuts } from '../revocations/sign-outs.ts';
 import { observeArchive } from '../storage/archive/archive-metrics.ts';
 import { Archiver } from '../storage/archive/archiver.ts';
 import { Eraser } from '../storage/retention/eraser.ts';
+import { Packer } from '../storage/retention/packer.ts';
 import { RecordEraser } from '../storage/retention/record-eraser.ts';
 import { ResultSweeper } from '../storage/retention/result-sweeper.ts';
 import { Retention } from '../storage/retention/retention.ts';
@@ -18,7 +19,7 @@ import type { DataDamage } from '../storage/store/damage.ts';
 import type { NodeData } from './open-data.ts';
 import { runTask, type Startup } from './startup.ts';
 
-/** Starts the background tasks that check, erase, close, expire and archive stored data. */
+/** Starts the background tasks that check, erase, close, expire, pack and archive stored data. */
 export function startUpkeep(startup: Startup, data: NodeData, node: ClusterNode, queues: OpenQueues | undefined): void {
   const { config, logger, metrics, opened } = startup;
   const { store } = data;
@@ -32,6 +33,7 @@ export function startUpkeep(startup: Startup, data: NodeData, node: ClusterNode,
   runTask(startup, new Eraser({ ...common, erasures: store.erasures, wipe: store.wipe }));
   runTask(startup, new VersionEraser(node, store.erasedVersions, logger));
   runTask(startup, new RecordEraser({ ...common, records: signOuts }));
+  runTask(startup, new Packer({ ...common, pack: store.pack }));
   const { closedLogs } = store.log;
   runTask(
     startup,

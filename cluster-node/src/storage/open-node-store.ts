@@ -37,6 +37,8 @@ export interface NodeStore {
   readonly reusableBytes: () => number;
   /** See `JournaledKeyValue.wipe`. */
   readonly wipe: JournaledKeyValue['wipe'];
+  /** See `JournaledKeyValue.pack`. */
+  readonly pack: JournaledKeyValue['pack'];
   /** The schemas of messages. */
   readonly schemas: TopicSchemas;
   readonly revocations: LoggedRevocations;
@@ -80,6 +82,7 @@ export async function openNodeStore(dataDir: string, observer: StoreObserver = s
       reusableBytes: () => database.reusableBytes,
       // A crash of release 0.2.0 may have left a copy of a text there.
       wipe: (places, stop) => data.wipe([...places, unsignedPlace], stop),
+      pack: (table, range) => data.pack(table, range),
       schemas: store.schemas,
       revocations: store.revocations,
       close: async () => {

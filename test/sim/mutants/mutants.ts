@@ -251,7 +251,7 @@ export const mutants: readonly Mutant[] = [
       {
         file: `${views}/stored-views.ts`,
         find: '.filter((place) => place >= seq)',
-        replace: '.filter((place) => place >= firstSeq)',
+        replace: '.filter((place) => place >= segment.firstSeq)',
       },
     ],
     caughtBy: { faults: ['weather'] },

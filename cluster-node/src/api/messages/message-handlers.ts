@@ -2,11 +2,12 @@ import { encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { namedTopics, parseSelection, selects, selectsTopic } from '@grapevine/shared/contracts/selection.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { NodeFacade } from '../../node-facade.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import { messageJson } from '../../storage/views/message-json.ts';
-import type { ReadableViews } from '../../storage/views/readable-views.ts';
+import { type ReadableViews, readableViews } from '../../storage/views/readable-views.ts';
 import type { StoredEntry } from '../../storage/views/stored-entry.ts';
 import { viewsFor } from '../authorize.ts';
 import { isUnchanged } from '../conditional.ts';
@@ -48,10 +49,10 @@ export function messageHandlers(
     async sync({ limit, erasures, newestPerKey, ...query }, { identity }) {
       const since = (await resumeVector(service, query.since)) ?? new Map();
       const selection = parseSelection(query.topics ?? ['*'], query.filter);
-      // Named topics are found by their index. Patterns need a look at every entry.
       const topics = new Set(namedTopics(selection));
       const isWanted = (entry: LocalEntry): boolean => selects(selection, entry);
-      const views = viewsFor(identity, service);
+      // Views without other topics can skip them by the index.
+      const views = readableViews(service.views, topicAccess(identity, 'messages:read').within(selection.topics));
       if (newestPerKey) await awaitPlace(service, since);
       for (let most = limit; ; ) {
         const { items, vector, more } = newestPerKey

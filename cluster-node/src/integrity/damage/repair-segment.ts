@@ -2,7 +2,7 @@ import { equalBytes } from '@grapevine/shared/log/bytes.ts';
 import { Frontier } from '@grapevine/shared/merkle/frontier.ts';
 import { peaks } from '@grapevine/shared/merkle/geometry.ts';
 import { rootAt } from '@grapevine/shared/merkle/tree-reader.ts';
-import { lowerAgeCursors } from '../../storage/retention/progress.ts';
+import { postpone } from '../../storage/retention/progress.ts';
 import { lacksBodies } from '../../storage/store/archived-segment.ts';
 import type { Batch } from '../../storage/store/batch.ts';
 import { damaged, unlessDamaged } from '../../storage/store/damage.ts';
@@ -57,7 +57,7 @@ export function repairSegment(
   indexes.reserve(batch, found.entries.length);
   const entries = found.entries.filter((entry) => entry !== undefined);
   showReturned(batch, found);
-  lowerAgeCursors(batch, origin, firstSeq);
+  postpone(batch, { origin, firstSeq, untilMs: 0 });
   // After a restart, the indexes read only entries newer than their last flush. These entries may be older.
   if (settleDuplicates(batch, indexes, entries, own.ordinal) > 0) indexes.flush(batch);
   if (entries.length < found.entries.length) forgetErased(batch, indexes, found.segment);

@@ -1,13 +1,14 @@
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { rootAt } from '@grapevine/shared/merkle/tree-reader.ts';
+import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { OriginLog, startHlc, type TestMessage } from '@grapevine/test/fixtures/origin-log.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { checkData } from '../../fsck.ts';
 import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
-import { readAgeCursor, writeAgeCursor } from '../../storage/retention/progress.ts';
+import { postponedAfter, resumeProgress } from '../../storage/retention/progress.ts';
 import { DataDamage } from '../../storage/store/damage.ts';
 import type { KeyValue, Table } from '../../storage/store/key-value.ts';
 import { everything, seqKey } from '../../storage/store/keys.ts';
@@ -102,6 +103,47 @@ describe('the scrub', () => {
     // Many commits per second, however long this machine takes between two pauses.
     const busy = await pausesWith(() => ++commits * 1_000_000);
     assert.ok(busy > 3 * idle, `found pauses of ${idle} ms and ${busy} ms`);
+  });
+
+  it('ends its pass although a log grows faster than it is checked', async () => {
+    const writer = new OriginLog('fast');
+    await store.log.commit([writer.segment([{}])]);
+    const verify = (head) => {
+      // The limit ends a pass that follows the log.
+      if (head.origin === writer.id && writer.size < 200) void store.log.commit([writer.segment([{}, {}])]);
+      return nodeHeadVerifier.verify(head);
+    };
+    const options = { bytesPerSecond: 1024 ** 3, pauseMs: 3_600_000 };
+    scrubber = createScrubber(store.log, undefined, { options, checks: { hash: nodeTreeHash, verifier: { verify } } });
+    scrubber.start();
+    await until(() => scrubber?.counts.passes === 1);
+    assert.equal(writer.size, 3);
+  });
+
+  it('continues a long pass after a restart, and begins the next one at the start', async () => {
+    const clock = new ManualClock();
+    const checked = [];
+    const run = async (isEnough) => {
+      const enough = Promise.withResolvers();
+      const verify = (head) => {
+        checked.push(`${head.origin}/${head.size}`);
+        clock.advance(60_000);
+        if (isEnough()) enough.resolve(scrubber?.stop());
+        return nodeHeadVerifier.verify(head);
+      };
+      scrubber = createScrubber(store.log, undefined, {
+        clock,
+        options: { bytesPerSecond: 1024 ** 3, pauseMs: 0 },
+        checks: { hash: nodeTreeHash, verifier: { verify } },
+      });
+      scrubber.start();
+      await enough.promise;
+    };
+    await run(() => checked.length === 7);
+    await run(() => checked.length === segments.length + 2);
+    const all = segments.map(({ segment }) => segment).toSorted((a, b) => a.origin.localeCompare(b.origin));
+    const names = all.map(({ origin, head }) => `${origin}/${head.size}`);
+    assert.deepEqual(checked, [...names.slice(0, 7), ...names.slice(6), names[0]]);
   });
 
   it('finds no damage in sound data with erased entries', async () => {
@@ -293,7 +335,7 @@ describe('a repair from a peer that has not erased the bodies yet', () => {
     for (const { log } of [store, peer]) await log.commit([first]);
     await store.log.maintain((batch, indexes) => {
       eraseEntries(batch, indexes, nodeTreeHash, first.segment, [1, 2]);
-      writeAgeCursor(batch, 60, returned.id, 3);
+      resumeProgress(batch, new Uint8Array(32), 0);
     });
     await store.disk.write([{ table: 'segments', key: seqKey(returned.id, 0), value: undefined }]);
     const scrubber = createScrubber(store.log, segmentsOf(peer.log));
@@ -303,7 +345,8 @@ describe('a repair from a peer that has not erased the bodies yet', () => {
     for (const table of ['topics', 'postings', 'hidden', 'segments'] as const) {
       assert.deepEqual(contents(store, table), contents(peer, table), table);
     }
-    assert.equal(readAgeCursor(store.disk, 60, returned.id), 0, 'retention checks them again');
+    const postponed = [{ origin: returned.id, firstSeq: 0, untilMs: 0 }];
+    assert.deepEqual([...postponedAfter(store.disk, undefined)], postponed, 'retention checks them again');
     assert.deepEqual(fsck(store), []);
   });
 });

@@ -11,6 +11,7 @@ import { scrubIndexes } from './index-scrub.ts';
 import { type Finding, OriginScrub } from './origin-scrub.ts';
 import type { LogChecks } from './read-segment.ts';
 import type { DamageCounts, Repairer } from './repairer.ts';
+import { readScrubPosition, type ScrubPosition, writeScrubPosition } from './scrub-position.ts';
 import { scrubStates } from './state-scrub.ts';
 import { scrubTopics } from './topic-scrub.ts';
 
@@ -28,7 +29,7 @@ export interface ScrubberParts {
   readonly options: ScrubOptions;
   readonly clock: Clock;
   readonly logger: Logger;
-  /** Returns the number of commits so far. While clients and peers cause many, the scrub runs at a quarter of its rate. */
+  /** Returns the number of commits so far. While clients and peers cause many, the scrub slows down. */
   readonly commits: () => number;
 }
 
@@ -45,9 +46,11 @@ const lookUpShare = 16;
 const pageCost = 4_096;
 /** Shorter pauses are added up, in milliseconds: checks in a row find their code and data in the processor's caches. */
 const minPauseMs = 500;
-const busyFactor = 4;
-/** A node is busy with a commit in every period of this many milliseconds, on average. */
-const busyCommitMs = 50;
+const maxSlowdown = 4;
+/** Commits a second from which a node is busy, and from which it needs all its time for them. */
+const [busyRate, saturatedRate] = [20, 500];
+/** Time between two notes of how far a pass has come, in milliseconds. */
+const savePositionMs = 60_000;
 /** Reported places that wait for a check. The next pass would find any others. */
 const maxSuspects = 64;
 /** Least time between two full checks of a log that readers report, in milliseconds. */
@@ -73,7 +76,10 @@ export class Scrubber implements Stoppable {
   /** Segments checked in this pass; determines which ones are looked up in the indexes. */
   #segmentsChecked = 0;
   #looksUpAll = false;
-  #owedMs = 0;
+  /** The pause that is owed, and for how many checks. */
+  #owed = { ms: 0, checks: 0 };
+  /** When the position in this pass is saved next. */
+  #saveAtMs = 0;
   /** When the last pause began, and the commits until then. */
   #paused: { readonly atMs: number; readonly commits: number };
   #wake = Promise.withResolvers<void>();
@@ -129,7 +135,7 @@ export class Scrubber implements Stoppable {
         // An index record that is found missing during a pass makes the next pass look up everything.
         const looksUpAll = this.#looksUpAll;
         this.#looksUpAll = false;
-        for (const { head } of readHeads(store.flushed)) await this.#scrubLog(head.origin, looksUpAll);
+        await this.#scrubLogs(looksUpAll);
         await this.#runPaced(scrubTopics(store, repairer), countCost);
         await this.#runPaced(scrubStates(store, repairer), lookUpCost);
         this.counts.passes += 1;
@@ -147,10 +153,24 @@ export class Scrubber implements Stoppable {
     return this.#replaced.get(origin) ?? 0;
   }
 
-  async #scrubLog(origin: string, looksUpAll: boolean): Promise<void> {
-    const scrub = this.#scrubOf(origin, 0);
+  /** Checks the logs up to their present ends, because they can grow faster than that. Continues an interrupted pass. */
+  async #scrubLogs(looksUpAll: boolean): Promise<void> {
+    const { store, clock } = this.#parts;
+    const resumed = readScrubPosition(store.flushed);
+    this.#saveAtMs = clock.monotonicMs() + savePositionMs;
+    for (const { head } of readHeads(store.flushed)) {
+      if (resumed !== undefined && head.origin < resumed.origin) continue;
+      const from = head.origin === resumed?.origin ? this.#segmentStart(resumed) : 0;
+      await this.#scrubLog(this.#scrubOf(head.origin, from), head.size, looksUpAll);
+    }
+    if (!this.#isStopped && readScrubPosition(store.flushed) !== undefined) await this.#savePosition(undefined);
+  }
+
+  async #scrubLog(scrub: OriginScrub, end: number, looksUpAll: boolean): Promise<void> {
+    const { origin } = scrub;
     const replaced = this.#timesReplaced(origin);
-    while (!this.#isStopped) {
+    while (!this.#isStopped && scrub.next < end) {
+      if (this.#parts.clock.monotonicMs() >= this.#saveAtMs) await this.#savePosition({ origin, seq: scrub.next });
       await this.#doUrgent();
       if (replaced !== this.#timesReplaced(origin)) return;
       const isDue = (this.#segmentsChecked++ + this.counts.passes) % lookUpShare === 0;
@@ -158,6 +178,23 @@ export class Scrubber implements Stoppable {
       if (bytes === undefined) return;
       await this.#throttle(bytes);
     }
+  }
+
+  async #savePosition(position: ScrubPosition | undefined): Promise<void> {
+    const { store, clock, logger } = this.#parts;
+    this.#saveAtMs = clock.monotonicMs() + savePositionMs;
+    try {
+      await store.maintain((batch) => writeScrubPosition(batch, position));
+    } catch (error) {
+      // A disk that takes no writes is reported elsewhere, and its data is still worth checking.
+      logger.debug({ err: error }, 'the position of the scrub was not saved');
+    }
+  }
+
+  /** The start of the last stored segment that begins at or before an entry. */
+  #segmentStart({ origin, seq }: ScrubPosition): number {
+    const [pair] = this.#parts.store.flushed.range('segments', seqsDownFrom(origin, seq));
+    return pair === undefined ? 0 : seqOfKey(pair[0]);
   }
 
   /** Runs `steps` at the scrub's rate. Each step yields an amount of work; `cost` converts it to bytes. */
@@ -195,8 +232,7 @@ export class Scrubber implements Stoppable {
   /** Checks the segment that contains a place. If that shows no damage, checks the whole log. */
   async #examine({ origin, seq }: DamagedPlace): Promise<void> {
     if (seq !== undefined) {
-      const [pair] = this.#parts.store.flushed.range('segments', seqsDownFrom(origin, seq));
-      const scrub = this.#scrubOf(origin, pair === undefined ? 0 : seqOfKey(pair[0]));
+      const scrub = this.#scrubOf(origin, this.#segmentStart({ origin, seq }));
       const before = this.counts.found + this.counts.treeNodes;
       const replaced = this.#timesReplaced(origin);
       const isSame = (): boolean => replaced === this.#timesReplaced(origin);
@@ -252,14 +288,14 @@ export class Scrubber implements Stoppable {
 
   async #throttle(bytes: number): Promise<void> {
     const { options, commits, clock } = this.#parts;
-    this.#owedMs += (1_000 * Math.max(bytes, minCost)) / options.bytesPerSecond;
-    if (this.#owedMs < minPauseMs) return await nextTurn();
+    const ms = this.#owed.ms + (1_000 * Math.max(bytes, minCost)) / options.bytesPerSecond;
+    const checks = this.#owed.checks + 1;
+    this.#owed = ms < minPauseMs ? { ms, checks } : { ms: 0, checks: 0 };
+    if (ms < minPauseMs) return await nextTurn();
     const before = this.#paused;
     this.#paused = { atMs: clock.monotonicMs(), commits: commits() };
-    const isBusy = (this.#paused.commits - before.commits) * busyCommitMs > this.#paused.atMs - before.atMs;
-    const owedMs = this.#owedMs * (isBusy ? busyFactor : 1);
-    this.#owedMs = 0;
-    await this.#pause(owedMs);
+    const commitRate = (1_000 * (this.#paused.commits - before.commits)) / Math.max(1, this.#paused.atMs - before.atMs);
+    await this.#pause(ms * slowdown(commitRate, (1_000 * checks) / ms));
   }
 
   /** Ends early if something is urgent or the scrub is stopped. */
@@ -270,4 +306,14 @@ export class Scrubber implements Stoppable {
     await this.#wake.promise;
     clearTimeout(timer);
   }
+}
+
+/**
+ * How many times longer the scrub pauses while the node commits. Both rates are per second, and `checkRate` is the
+ * scrub's full one. A busy node still checks a segment for each commit if it can, so that passes do not grow longer and
+ * longer.
+ */
+function slowdown(commitRate: number, checkRate: number): number {
+  if (commitRate <= busyRate) return 1;
+  return commitRate >= saturatedRate ? maxSlowdown : Math.max(1, Math.min(maxSlowdown, checkRate / commitRate));
 }

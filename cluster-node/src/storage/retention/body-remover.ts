@@ -8,6 +8,7 @@ import { archivedRecordBytes, encodeStoredSegment } from '../store/archived-segm
 import type { Batch } from '../store/batch.ts';
 import { seqKey } from '../store/keys.ts';
 import { entryIn } from '../store/stored-log.ts';
+import { shortenSegment } from './loose-blocks.ts';
 import type { UnfinishedWork } from './unfinished-work.ts';
 
 type Work = Pick<UnfinishedWork, 'isNeeded'>;
@@ -68,7 +69,7 @@ export function applyRemovals(batch: Batch, removals: readonly Removal[]): numbe
   for (const { key, before, after } of removals) {
     const stored = batch.get('segments', key);
     if (stored === undefined || Buffer.compare(stored, before) !== 0) continue;
-    batch.put('segments', key, after);
+    shortenSegment(batch, key, before, after);
     saved += before.length - after.length;
   }
   return saved;

@@ -2,76 +2,122 @@ import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import type { Segment } from '../../replication/wire/segment.ts';
 import { readHeads } from '../store/head-record.ts';
-import { seqOfKey, seqsFrom } from '../store/keys.ts';
+import { seqKey, seqOfKey, seqsFrom } from '../store/keys.ts';
 import { decodeStoredSegment, entryIn } from '../store/stored-log.ts';
-import { readAgeCursor, writeAgeCursor } from './progress.ts';
+import {
+  forgetPostponed,
+  type Postponed,
+  postpone,
+  postponedAfter,
+  readAgeCursor,
+  writeAgeCursor,
+} from './progress.ts';
 import type { RetentionRules } from './rules.ts';
 import type { Slice } from './slice.ts';
 
+/** Time until a damaged segment is tried again, in milliseconds. Each attempt reports the damage. */
+const damagedRetryMs = 60_000;
+
+/** What decides whether a message has expired. */
+export interface Expiry {
+  readonly rules: RetentionRules;
+  readonly nowMs: number;
+}
+
 /**
- * Continues through the logs from the last position and erases entries that are too old by the rule of their topic. Stops at
- * entries that are not old enough. An origin's clock values ascend with its log, so each segment is checked once for each
- * age. Returns whether more is left to do.
+ * Continues through the logs from the last position and erases entries that are too old by the rule of their topic.
+ * Stops at entries that are not old enough. An origin's clock values ascend with its log, so each segment is checked
+ * once for each age. A segment whose entries cannot be erased yet is postponed, and holds up no other. Returns whether
+ * more is left to do.
  */
-export function eraseByAge(slice: Slice, rules: RetentionRules, nowMs: number): boolean {
+export function eraseByAge(slice: Slice, expiry: Expiry): boolean {
   const heads = readHeads(slice.batch);
-  for (const maxAgeSeconds of rules.agesSeconds) {
+  for (const maxAgeSeconds of expiry.rules.agesSeconds) {
     for (const { head } of heads) {
-      const start = readAgeCursor(slice.batch, maxAgeSeconds, head.origin);
-      const next = eraseStretch(slice, rules, { origin: head.origin, start, maxAgeSeconds, nowMs });
-      if (next !== start) writeAgeCursor(slice.batch, maxAgeSeconds, head.origin, next);
+      eraseInLog(slice, expiry, head.origin, maxAgeSeconds);
       if (slice.isFull) return true;
     }
   }
   return false;
 }
 
-interface Stretch {
-  readonly origin: string;
-  readonly start: number;
-  readonly maxAgeSeconds: number;
-  readonly nowMs: number;
+/**
+ * Tries the postponed segments again that come after `after`. Their messages that a work queue needs are added to
+ * `slice.unfinished`. Returns where to continue, or undefined at the end.
+ */
+export function erasePostponed(slice: Slice, expiry: Expiry, after: Postponed | undefined): Postponed | undefined {
+  for (const postponed of postponedAfter(slice.batch, after)) {
+    const { origin, firstSeq, untilMs } = postponed;
+    const isDue = untilMs <= expiry.nowMs;
+    const bytes = isDue ? slice.batch.get('segments', seqKey(origin, firstSeq)) : undefined;
+    slice.spend(bytes?.length ?? 0);
+    // A segment that is missing is postponed again by its repair.
+    if (isDue && (bytes === undefined || retry(slice, expiry, postponed, bytes))) {
+      forgetPostponed(slice.batch, postponed);
+    }
+    if (slice.isFull) return postponed;
+  }
+  return undefined;
 }
 
-/** Returns the position to continue from next time: before the first segment with a message that a work queue needs. */
-function eraseStretch(slice: Slice, rules: RetentionRules, { origin, start, maxAgeSeconds, nowMs }: Stretch): number {
-  const cutoffMs = nowMs - maxAgeSeconds * 1_000;
+function eraseInLog(slice: Slice, expiry: Expiry, origin: string, maxAgeSeconds: number): void {
+  const start = readAgeCursor(slice.batch, maxAgeSeconds, origin);
   let next = start;
-  let isHeld = false;
   for (const [key, bytes] of slice.batch.range('segments', seqsFrom(origin, start))) {
     if (slice.isFull) break;
     slice.spend(bytes.length);
+    const place = { origin, firstSeq: seqOfKey(key) };
     try {
-      const segment = decodeStoredSegment(origin, seqOfKey(key), bytes);
-      // A segment spans only a few clock ticks. Waiting until its last entry is old enough means that it is rewritten once.
-      if (hlcMs(segment.head.hlc) >= cutoffMs) break;
-      const due = dueIn(segment, rules, maxAgeSeconds);
-      const needed = due.filter(({ topic, seq }) => slice.isNeeded(topic, { origin, seq }));
-      slice.unfinished.push(...needed.map(({ topic, seq }) => ({ topic, origin, seq })));
-      isHeld ||= needed.length > 0;
-      if (due.length > 0 && needed.length === 0) {
-        slice.erase(
-          segment,
-          due.map(({ seq }) => seq),
-        );
-      }
-      if (!isHeld) next = segment.head.size;
+      const segment = decodeStoredSegment(origin, place.firstSeq, bytes);
+      if (!isOlder(segment, maxAgeSeconds, expiry)) break;
+      if (eraseExpired(slice, expiry, segment).length > 0) postpone(slice.batch, { ...place, untilMs: 0 });
+      next = segment.head.size;
     } catch (error) {
-      slice.skip(error);
-      if (!isHeld) next = seqOfKey(key) + 1;
+      skipDamaged(slice, expiry, place, error);
+      next = place.firstSeq + 1;
     }
   }
-  return next;
+  if (next !== start) writeAgeCursor(slice.batch, maxAgeSeconds, origin, next);
 }
 
-function dueIn(segment: Segment, rules: RetentionRules, maxAgeSeconds: number): Pick<LocalEntry, 'topic' | 'seq'>[] {
-  const due: LocalEntry[] = [];
+/** Returns whether nothing that has expired is left in the segment. */
+function retry(slice: Slice, expiry: Expiry, place: Postponed, bytes: Uint8Array): boolean {
+  try {
+    const needed = eraseExpired(slice, expiry, decodeStoredSegment(place.origin, place.firstSeq, bytes));
+    slice.unfinished.push(...needed.map(({ topic, origin, seq }) => ({ topic, origin, seq })));
+    return needed.length === 0;
+  } catch (error) {
+    skipDamaged(slice, expiry, place, error);
+    return false;
+  }
+}
+
+function skipDamaged(slice: Slice, { nowMs }: Expiry, place: Omit<Postponed, 'untilMs'>, error: unknown): void {
+  slice.skip(error);
+  postpone(slice.batch, { ...place, untilMs: nowMs + damagedRetryMs });
+}
+
+/** Erases the expired entries of a segment, except those that a work queue needs, which it returns. Throws `DataDamage`. */
+function eraseExpired(slice: Slice, expiry: Expiry, segment: Segment): LocalEntry[] {
+  const [needed, due]: [LocalEntry[], number[]] = [[], []];
   for (let seq = segment.firstSeq; seq < segment.head.size; seq++) {
     const entry = entryIn(segment, seq);
-    const rule = entry === undefined ? undefined : rules.of(entry.topic);
-    // Of messages with a key, `eraseReplaced` erases those that are not the newest.
-    const isKept = rule?.keep !== undefined && entry?.key !== undefined;
-    if (entry !== undefined && rule?.maxAgeSeconds === maxAgeSeconds && !isKept) due.push(entry);
+    if (entry === undefined || !hasExpired(entry, segment, expiry)) continue;
+    if (slice.isNeeded(entry.topic, entry)) needed.push(entry);
+    else due.push(seq);
   }
-  return due;
+  if (due.length > 0) slice.eraseOrThrow(segment, due);
+  return needed;
+}
+
+function hasExpired({ topic, key }: LocalEntry, segment: Segment, expiry: Expiry): boolean {
+  const { maxAgeSeconds, keep } = expiry.rules.of(topic) ?? {};
+  // Of messages with a key, `eraseReplaced` erases those that are not the newest.
+  const isKept = keep !== undefined && key !== undefined;
+  return maxAgeSeconds !== undefined && !isKept && isOlder(segment, maxAgeSeconds, expiry);
+}
+
+/** A segment spans only a few clock ticks. Waiting until its last entry is old enough means that it is rewritten once. */
+function isOlder({ head }: Segment, ageSeconds: number, { nowMs }: Expiry): boolean {
+  return hlcMs(head.hlc) < nowMs - ageSeconds * 1_000;
 }

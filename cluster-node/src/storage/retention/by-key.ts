@@ -40,8 +40,8 @@ function collect(
   let topic: string | undefined;
   for (const [key, value] of slice.batch.range('meta', { ...allOlder, from })) {
     slice.spend(value.length);
-    const found = decodeRecord(key, value);
-    if (found.kind !== 'older') continue;
+    const found = slice.unlessDamaged(() => decodeRecord(key, value));
+    if (found?.kind !== 'older') continue;
     const isNext = topic !== undefined && topic !== found.key.topic;
     if (isNext || slice.isFull) return key.slice();
     topic = found.key.topic;
@@ -57,11 +57,9 @@ function collect(
 function addSegment(slice: Slice, due: DueEntries, rules: RetentionRules, message: PostedMessage, nowMs: number): void {
   const segment = due.segmentOf(message);
   if (segment === undefined) return;
-  try {
+  slice.unlessDamaged(() => {
     for (const one of replacedIn(slice, rules, segment, nowMs)) due.add(one);
-  } catch (error) {
-    slice.skip(error);
-  }
+  });
 }
 
 function* replacedIn(slice: Slice, rules: RetentionRules, segment: Segment, nowMs: number): Generator<PostedMessage> {

@@ -17,7 +17,9 @@ export function eraseBySize(slice: Slice, rules: RetentionRules, from: Uint8Arra
     slice.spend(value.length);
     const topic = topicOfKey(key);
     const maxBytes = rules.of(topic)?.maxBytes;
-    if (maxBytes !== undefined) collect(slice, due, topic, decodeTopicRecord(topic, value).bytes - maxBytes);
+    if (maxBytes !== undefined) {
+      slice.unlessDamaged(() => collect(slice, due, topic, decodeTopicRecord(topic, value).bytes - maxBytes));
+    }
     if (slice.isFull) {
       stoppedAt = key;
       break;

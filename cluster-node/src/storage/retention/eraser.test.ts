@@ -17,7 +17,7 @@ import { Eraser } from './eraser.ts';
 
 const clock = new ManualClock();
 
-function newEraser({ log }, wipe = async () => undefined) {
+function newEraser({ log }, wipe = async () => undefined, onDamage = (damage) => assert.fail(damage)) {
   return new Eraser({
     erasures: log.erasures,
     store: log,
@@ -25,7 +25,7 @@ function newEraser({ log }, wipe = async () => undefined) {
     hash: nodeTreeHash,
     clock,
     logger: createLogger({ name: 'test', level: 'silent' }),
-    onDamage: (damage) => assert.fail(damage),
+    onDamage,
   });
 }
 
@@ -238,7 +238,7 @@ test('messages that arrive after their erasure was requested, or after a restart
   assert.deepEqual(textsIn(store), []);
 });
 
-test('a body that a repair brought back is found again within a minute', async () => {
+test('a body that a repair brought back is erased again', async () => {
   const store = await MemoryLogStore.open(nodeTreeHash);
   const [author, other] = [new OriginLog('a'), new OriginLog('b')];
   const segment = author.segment([{ body: 'secret 0' }, { body: 'stays' }]);
@@ -249,12 +249,35 @@ test('a body that a repair brought back is found again within a minute', async (
   await store.log.maintain((batch) => {
     batch.put('segments', seqKey(author.id, 0), segment.segment.bytes);
     showReturned(batch, segment);
+    const stretch = { origin: author.id, firstSeq: 0, endSeq: 2 };
+    putQuarantined(batch, { ...stretch, foundMs: 1, repairedMs: 2, reason: 'a test', bytes: new Uint8Array(0) });
   });
   assert.deepEqual(textsIn(store), ['secret 0']);
   assert.equal(store.log.views.message(id), undefined, 'reads never show it');
-  clock.advance(60_000);
   await run();
   assert.deepEqual(textsIn(store), []);
+});
+
+test('an erasure that damage prevents is repeated after a minute, and finished ones are not checked again', async () => {
+  const store = await MemoryLogStore.open(nodeTreeHash);
+  const [author, other] = [new OriginLog('a'), new OriginLog('b')];
+  const segments = [0, 1].map((i) => author.segment([{ body: `secret ${i}` }]));
+  await store.log.commit(segments);
+  const replaceFirst = (value) => store.disk.write([{ table: 'segments', key: seqKey(author.id, 0), value }]);
+  await replaceFirst(segments[0].segment.bytes.subarray(0, -1));
+  await store.log.commit([other.segment([request(segments.flatMap(idsOf))])]);
+  const damage = [];
+  const eraser = newEraser(store, undefined, (one) => damage.push(one));
+  while (await eraser.slice());
+  assert.equal(damage.length, 1);
+  await replaceFirst(segments[0].segment.bytes);
+  assert.equal(await eraser.slice(), false);
+  assert.deepEqual(textsIn(store), ['secret 0']);
+  clock.advance(60_000);
+  while (await eraser.slice());
+  assert.deepEqual(textsIn(store), []);
+  clock.advance(24 * 3_600_000);
+  assert.equal(await eraser.slice(), false);
 });
 
 test('records are in no list, and text in their topic erases nothing', async () => {

@@ -23,11 +23,10 @@ const passEveryMs = 500;
 const gatherMs = 5;
 /** Messages that one transaction erases. Each may need a segment of 64 KiB to be rewritten, and commits wait meanwhile. */
 const maxIds = 16;
-/**
- * Time in which every requested erasure is checked again, in milliseconds: a repair can bring a body back, and an unreadable segment
- * cannot be erased before its repair.
- */
-const recheckMs = 60_000;
+/** Time until messages are tried again that could not be erased because of damage, in milliseconds. */
+const damagedRetryMs = 60_000;
+/** Time between two passes of a node that has never erased a message, in milliseconds. */
+const idleMs = 3_600_000;
 /**
  * Wiping the files writes as much as they have free space, whether one message was erased or a thousand. So erasures that follow
  * each other closely share it: it begins at most every 2 s, and takes at most a fifth of the time.
@@ -59,15 +58,14 @@ export class Eraser implements Stoppable {
   readonly #parts: EraserParts;
   /** The messages of the last transaction if it failed. */
   #failed: readonly DueErasure[] = [];
-  /** Ids that are left to check again, and when that began. */
-  #unchecked: Iterator<string> | undefined;
-  #recheckedAtMs: number;
+  /** The ids in transactions that found damage, and when they are tried again. */
+  readonly #damaged = new Set<string>();
+  #retryAtMs = 0;
   /** When the files may be wiped again. */
   #wipeAtMs = 0;
 
   constructor(parts: EraserParts) {
     this.#parts = parts;
-    this.#recheckedAtMs = parts.clock.monotonicMs();
     this.#task = new BackgroundTask({
       name: this.name,
       everyMs: passEveryMs,
@@ -76,7 +74,7 @@ export class Eraser implements Stoppable {
         while (!stop.aborted && (await this.slice()));
         await this.wipe();
         // Most clusters never erase a message. The first request hurries the next pass.
-        return parts.erasures.any ? undefined : recheckMs;
+        return parts.erasures.any ? undefined : idleMs;
       },
       activity: 'erasing requested messages',
       logger: parts.logger,
@@ -111,8 +109,8 @@ export class Eraser implements Stoppable {
   /** Runs one transaction. Returns whether more is left to do immediately. */
   async slice(): Promise<boolean> {
     const { erasures, store, hash, onDamage } = this.#parts;
-    const due = this.#failed.length > 0 ? this.#failed : erasures.takeDue(maxIds);
-    const messages = due.length > 0 ? due : this.#recheck();
+    this.#retryDamaged();
+    const messages = this.#failed.length > 0 ? this.#failed : erasures.takeDue(maxIds);
     if (messages.length === 0) return false;
     this.#failed = messages;
     const { erased, damage } = await store.maintain((batch, indexes) => {
@@ -123,27 +121,17 @@ export class Eraser implements Stoppable {
     this.#failed = [];
     this.erased += erased.length;
     for (const one of damage) onDamage(one);
+    if (damage.length > 0) for (const { id } of messages) this.#damaged.add(id);
     return true;
   }
 
-  /** Returns some of all requested ids, so that each is checked once in a while. */
-  #recheck(): DueErasure[] {
-    const nowMs = this.#parts.clock.monotonicMs();
-    if (this.#unchecked === undefined) {
-      if (nowMs - this.#recheckedAtMs < recheckMs) return [];
-      this.#recheckedAtMs = nowMs;
-      this.#unchecked = this.#parts.erasures.ids[Symbol.iterator]();
-    }
-    const messages: DueErasure[] = [];
-    while (messages.length < maxIds) {
-      const next = this.#unchecked.next();
-      if (next.done === true) {
-        this.#unchecked = undefined;
-        break;
-      }
-      messages.push({ id: next.value, isNew: false });
-    }
-    return messages;
+  #retryDamaged(): void {
+    const { erasures, clock } = this.#parts;
+    const nowMs = clock.monotonicMs();
+    if (this.#damaged.size > 0 && nowMs < this.#retryAtMs) return;
+    this.#retryAtMs = nowMs + damagedRetryMs;
+    for (const id of this.#damaged) erasures.addDue({ id, isNew: false });
+    this.#damaged.clear();
   }
 }
 

@@ -5,6 +5,7 @@
  * 0                              → rules 32 · startedMs u48   digest of the rules that the rest belongs to, and since when
  * 1 · maxAgeSeconds u32 · origin → seq u48                    all entries before this one were checked for this age
  * 2 · topic                      → hlc u64 · origin 16 · seq u48   the topic's cut: bodies up to here were erased by size
+ * 3 · origin · firstSeq u48      → untilMs u48                a postponed segment: check it again, but not before then
  * ```
  *
  * A cut stays after its messages are gone. Messages before it that arrive late are erased too. Otherwise the remaining
@@ -13,50 +14,30 @@
 import { ByteReader, ByteWriter, equalBytes, fromHex, toHex } from '@grapevine/shared/log/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
 import type { Batch } from '../store/batch.ts';
-import { readStored } from '../store/damage.ts';
+import { readStored, unlessDamaged } from '../store/damage.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
-import { everything, topicKey } from '../store/keys.ts';
+import { afterPrefix, everything, seqKey, seqOfKey, successor, topicKey } from '../store/keys.ts';
 import type { TopicPlace } from '../views/postings.ts';
 
 const rulesKey = Uint8Array.of(0);
+const postponedPrefix = Uint8Array.of(3);
 
-/** When progress under the rules with this digest began; undefined if there is none. */
-export function progressSince(reader: KeyValueReader, rules: Uint8Array): number | undefined {
-  const value = reader.get('retention', rulesKey);
-  if (value === undefined) return undefined;
-  return readStored('Retention', () => {
-    const fields = new ByteReader(value);
-    return equalBytes(fields.bytes(32), rules) ? fields.u48() : undefined;
-  });
+/** Deletes all progress unless it belongs to the rules with this digest. */
+export function resumeProgress(batch: Batch, rules: Uint8Array, nowMs: number): void {
+  const stored = batch.get('retention', rulesKey);
+  if (stored !== undefined && equalBytes(stored.subarray(0, rules.length), rules)) return;
+  for (const [key] of [...batch.range('retention', everything)]) batch.delete('retention', key);
+  batch.put('retention', rulesKey, Uint8Array.of(...rules, ...encodeNumber(nowMs)));
 }
 
-/**
- * Deletes all progress, because the rules have changed or everything must be checked again. Keeps the cuts if `keepCuts` is
- * set.
- */
-export function restartProgress(batch: Batch, rules: Uint8Array, nowMs: number, keepCuts: boolean): void {
-  for (const [key] of [...batch.range('retention', everything)]) {
-    if (key[0] === 1 || !keepCuts) batch.delete('retention', key);
-  }
-  const writer = new ByteWriter(38, 38);
-  writer.bytes(rules);
-  writer.u48(nowMs);
-  batch.put('retention', rulesKey, writer.finish());
-}
-
+/** A damaged cursor is 0, so that the log is checked again. */
 export function readAgeCursor(reader: KeyValueReader, maxAgeSeconds: number, origin: string): number {
   const value = reader.get('retention', ageKey(maxAgeSeconds, origin));
-  return value === undefined ? 0 : readStored(`Retention of ${origin}`, () => new ByteReader(value).u48());
+  return value === undefined ? 0 : decodeNumber(value);
 }
 
 export function writeAgeCursor(batch: Batch, maxAgeSeconds: number, origin: string, seq: number): void {
-  batch.put('retention', ageKey(maxAgeSeconds, origin), ageCursor(seq));
-}
-
-function ageCursor(seq: number): Uint8Array {
-  const writer = new ByteWriter(6, 6);
-  writer.u48(seq);
-  return writer.finish();
+  batch.put('retention', ageKey(maxAgeSeconds, origin), encodeNumber(seq));
 }
 
 /** Makes retention check the log of `origin` again from entry `seq` on. */
@@ -64,8 +45,33 @@ export function lowerAgeCursors(batch: Batch, origin: string, seq: number): void
   const ofOrigin = fromHex(origin);
   for (const [key, value] of [...batch.range('retention', everything)]) {
     if (key[0] !== 1 || !equalBytes(key.subarray(-originLength), ofOrigin)) continue;
-    const cursor = readStored(`Retention of ${origin}`, () => new ByteReader(value).u48());
-    if (cursor > seq) batch.put('retention', key.slice(), ageCursor(seq));
+    if (decodeNumber(value) > seq) batch.put('retention', key.slice(), encodeNumber(seq));
+  }
+}
+
+/** A segment that the cursors have passed, but that may still have expired messages. */
+export interface Postponed {
+  readonly origin: string;
+  readonly firstSeq: number;
+  /** Wall clock in milliseconds. */
+  readonly untilMs: number;
+}
+
+/** Does nothing on a node that has never had retention, because nothing would remove the record. */
+export function postpone(batch: Batch, segment: Postponed): void {
+  if (batch.get('retention', rulesKey) === undefined) return;
+  batch.put('retention', postponedKey(segment), encodeNumber(segment.untilMs));
+}
+
+export function forgetPostponed(batch: Batch, segment: Postponed): void {
+  batch.delete('retention', postponedKey(segment));
+}
+
+/** The postponed segments after `after`, by origin and position. */
+export function* postponedAfter(reader: KeyValueReader, after: Postponed | undefined): Generator<Postponed> {
+  const from = after === undefined ? postponedPrefix : successor(postponedKey(after));
+  for (const [key, value] of reader.range('retention', { from, to: afterPrefix(postponedPrefix) })) {
+    yield { origin: toHex(key.subarray(1, 1 + originLength)), firstSeq: seqOfKey(key), untilMs: decodeNumber(value) };
   }
 }
 
@@ -96,4 +102,18 @@ function ageKey(maxAgeSeconds: number, origin: string): Uint8Array {
 
 function cutKey(topic: string): Uint8Array {
   return Uint8Array.of(2, ...topicKey(topic));
+}
+
+function postponedKey({ origin, firstSeq }: Postponed): Uint8Array {
+  return Buffer.concat([postponedPrefix, seqKey(origin, firstSeq)]);
+}
+
+function encodeNumber(value: number): Uint8Array {
+  const writer = new ByteWriter(6, 6);
+  writer.u48(value);
+  return writer.finish();
+}
+
+function decodeNumber(value: Uint8Array): number {
+  return unlessDamaged(() => readStored('Progress of retention', () => new ByteReader(value).u48())) ?? 0;
 }

@@ -89,7 +89,7 @@ export class RecordEraser implements Stoppable {
       for (const message of walkForward(batch, records.topic, after)) {
         if (hlcMs(message.hlc) >= nowMs - keepMs) break;
         const segment = due.segmentOf(message);
-        const entry = segment && entryIn(segment, message.seq);
+        const entry = segment && slice.unlessDamaged(() => entryIn(segment, message.seq));
         if (entry !== undefined && records.isObsolete(entry, nowMs)) due.add(message);
         if (!slice.isFull) continue;
         next = message;

@@ -10,9 +10,10 @@ import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { databaseFolder, openNodeStore } from '../open-node-store.ts';
 import type { DataDamage } from '../store/damage.ts';
-import { seqKey } from '../store/keys.ts';
+import { seqKey, topicKey } from '../store/keys.ts';
 import type { LogStore } from '../store/log-store.ts';
 import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
+import { postponedAfter } from './progress.ts';
 import { Retention } from './retention.ts';
 import { RetentionRules } from './rules.ts';
 import type { UnfinishedWork } from './unfinished-work.ts';
@@ -84,7 +85,7 @@ describe('retention and damage', () => {
     ['cannot be read', (bytes: Uint8Array) => bytes.subarray(0, 20)],
     ['has other bytes than the tree names', (bytes: Uint8Array) => bytes.with(-1, 0)],
   ] as const) {
-    test(`a segment that ${what} is skipped and reported, and erased a day later if it was repaired`, async () => {
+    test(`a segment that ${what} is skipped and reported, and erased a minute later if it was repaired`, async () => {
       const { log, repair } = await damagedStore(change);
       const { retention, damage, run } = retentionOf(log, everything, clock);
       await run();
@@ -93,7 +94,7 @@ describe('retention and damage', () => {
       await repair();
       await run();
       assert.equal(log.views.topic('news')?.count, 2);
-      clock.advance(25 * 3_600_000);
+      clock.advance(60_000);
       await run();
       assert.equal(log.views.topic('news'), undefined);
     });
@@ -104,6 +105,16 @@ describe('retention and damage', () => {
     const { retention, run } = retentionOf(log, everything, clock);
     await run();
     assert.equal(retention.counts[0]?.entries, 4);
+  });
+
+  test('a damaged record of one topic does not stop the retention of others', async () => {
+    const { log, disk } = await MemoryLogStore.open(nodeTreeHash);
+    const origin = new OriginLog('a');
+    await log.commit(['a', 'b'].map((topic) => origin.segment([{ topic }])));
+    await disk.write([{ table: 'topics', key: topicKey('a'), value: Uint8Array.of(1) }]);
+    const { damage, run } = retentionOf(log, [{ topics: '*', maxBytes: 1 }]);
+    await run();
+    assert.deepEqual([damage.length, log.views.topic('b')], [1, undefined]);
   });
 
   test('by size, no newer messages are erased instead of unreadable ones', async () => {
@@ -138,7 +149,45 @@ test('the space of erased bodies is reused: under steady publishing the file onl
   rmSync(folder, { recursive: true });
 });
 
+test('what was checked once is not read again, however much later', async () => {
+  const { log } = await MemoryLogStore.open(nodeTreeHash);
+  const origin = new OriginLog('a');
+  await log.commit(Array.from({ length: 9 }, () => origin.segment([{ topic: 'kept', body: 'x'.repeat(60_000) }])));
+  const clock = new ManualClock(1_900_000_000_000);
+  const { retention, run } = retentionOf(log, [{ topics: 'news', maxAgeSeconds: 1 }], clock);
+  await run();
+  await log.commit([origin.segment([{}])]);
+  clock.advance(400 * 24 * 3_600_000);
+  assert.deepEqual([await retention.slice(), log.views.topic('news')], [false, undefined]);
+});
+
 describe('retention and work queues', () => {
+  test('a job that runs keeps no other message, also across a restart', async () => {
+    let store = await MemoryLogStore.open(nodeTreeHash);
+    const origin = new OriginLog('a');
+    const large = (topic) => origin.segment([{ topic, body: 'x'.repeat(60_000) }]);
+    await store.log.commit([
+      origin.segment([{ topic: 'jobs' }, {}]),
+      ...Array(9).fill('news').map(large),
+      large('logs'),
+    ]);
+    let isRunning = true;
+    const work = { isKnown: true, isNeeded: (topic) => isRunning && topic === 'jobs', expire: async () => false };
+    const rules = [
+      { topics: 'logs', maxAgeSeconds: 8 },
+      { topics: '*', maxAgeSeconds: 5 },
+    ];
+    const topicsLeft = async () => {
+      await retentionOf(store.log, rules, new ManualClock(1_900_000_000_000), work).run();
+      return store.log.views.topics(9).map(({ name }) => name);
+    };
+    assert.deepEqual(await topicsLeft(), ['jobs']);
+    store = await store.crash();
+    isRunning = false;
+    assert.deepEqual(await topicsLeft(), []);
+    assert.deepEqual([...postponedAfter(store.disk, undefined)], []);
+  });
+
   for (const [what, rule] of [
     ['old', { topics: 'jobs', maxAgeSeconds: 1 }],
     ['large', { topics: 'jobs', maxBytes: 0 }],

@@ -10,10 +10,10 @@ import { firstKey } from '../store/keys.ts';
 import type { LogStore } from '../store/log-store.ts';
 import type { ErasedEntry } from '../views/erasure.ts';
 import { allOlder } from '../views/state-records.ts';
-import { eraseByAge } from './by-age.ts';
+import { eraseByAge, erasePostponed } from './by-age.ts';
 import { eraseReplaced } from './by-key.ts';
 import { eraseBySize } from './by-size.ts';
-import { progressSince, restartProgress } from './progress.ts';
+import { type Postponed, resumeProgress } from './progress.ts';
 import type { RetentionRules } from './rules.ts';
 import { Slice } from './slice.ts';
 import type { UnfinishedWork } from './unfinished-work.ts';
@@ -23,11 +23,6 @@ import type { UnfinishedWork } from './unfinished-work.ts';
  * once.
  */
 const passEveryMs = 1_000;
-/**
- * Milliseconds after which the logs are checked again from the beginning, so that a segment that was unreadable when it
- * expired does not keep its bodies for ever.
- */
-const recheckAfterMs = 24 * 3_600_000;
 /**
  * A search for replaced messages is followed by a pause of this many times its duration, because it also reads those that are not old enough
  * yet. With frequent changes, there can be very many.
@@ -65,6 +60,8 @@ export class Retention implements Stoppable {
   skipped = 0;
   readonly #parts: RetentionParts;
   readonly #rules: RetentionRules;
+  /** The postponed segment after which the next slice continues; before the first one when undefined. */
+  #lastPostponed: Postponed | undefined;
   /** The topic at which the next check of sizes starts; the first one when undefined. */
   #nextTopic: Uint8Array | undefined;
   /** Where the search for replaced messages continues; at the beginning when undefined. */
@@ -104,9 +101,10 @@ export class Retention implements Stoppable {
   /** Runs one slice. Returns whether more is left to do immediately. */
   async slice(): Promise<boolean> {
     const nowMs = this.#parts.clock.wallMs();
-    const { slices, more, nextTopic, nextReplaced } = await this.#parts.store.maintain((batch, indexes) =>
-      this.#eraseIn(batch, indexes, nowMs),
+    const { slices, more, lastPostponed, nextTopic, nextReplaced } = await this.#parts.store.maintain(
+      (batch, indexes) => this.#eraseIn(batch, indexes, nowMs),
     );
+    this.#lastPostponed = lastPostponed;
     this.#nextTopic = nextTopic;
     this.#continueSearch(nextReplaced);
     for (const damage of slices.flatMap((slice) => slice.damage)) {
@@ -118,25 +116,29 @@ export class Retention implements Stoppable {
     const unfinished = slices.flatMap((slice) => slice.unfinished);
     const isExpired = unfinished.length > 0 && (await this.#parts.work?.expire(unfinished)) === true;
     if ((await this.#parts.work?.catchUp?.()) === true) return true;
-    // Without progress, the next slice would find the same messages.
-    const isStuck = unfinished.length > 0 && erased.length === 0;
-    return isExpired || (!isStuck && (more || nextTopic !== undefined || nextReplaced !== undefined));
+    // Messages that work queues need are checked at the pace of passes, because they can stay for hours.
+    const isWaiting = unfinished.length > 0 && erased.length === 0;
+    const isUnderWay = [lastPostponed, nextTopic, nextReplaced].some((next) => next !== undefined);
+    return more || isExpired || (isUnderWay && !isWaiting);
   }
 
   #eraseIn(batch: Batch, indexes: Indexes, nowMs: number) {
-    this.#resume(batch, nowMs);
+    resumeProgress(batch, this.#rules.digest(), nowMs);
     const { hash, work } = this.#parts;
     // Separate slices, so that a backlog of one does not delay the other.
     const byAge = new Slice(batch, indexes, hash, work);
+    const postponed = new Slice(batch, indexes, hash, work);
     const bySize = new Slice(batch, indexes, hash, work);
     const byKey = new Slice(batch, indexes, hash, work);
-    const more = eraseByAge(byAge, this.#rules, nowMs);
+    const expiry = { rules: this.#rules, nowMs };
+    const more = eraseByAge(byAge, expiry);
+    const lastPostponed = erasePostponed(postponed, expiry, this.#lastPostponed);
     const nextTopic = this.#rules.hasSizes ? eraseBySize(bySize, this.#rules, this.#nextTopic ?? firstKey) : undefined;
     const searches = this.#rules.hasKeys && this.#parts.clock.monotonicMs() >= this.#nextSearchMs;
     const nextReplaced = searches
       ? eraseReplaced(byKey, this.#rules, this.#nextReplaced ?? allOlder.from, nowMs)
       : undefined;
-    return { slices: [byAge, bySize, byKey], more, nextTopic, nextReplaced };
+    return { slices: [byAge, postponed, bySize, byKey], more, lastPostponed, nextTopic, nextReplaced };
   }
 
   #continueSearch(next: Uint8Array | undefined): void {
@@ -144,14 +146,6 @@ export class Retention implements Stoppable {
     if (this.#nextReplaced === undefined) this.#searchedFromMs = nowMs;
     else if (next === undefined) this.#nextSearchMs = nowMs + searchPause * (nowMs - this.#searchedFromMs);
     this.#nextReplaced = next;
-  }
-
-  /** Continues from the stored progress. Starts over if the rules have changed or a full check is due. */
-  #resume(batch: Batch, nowMs: number): void {
-    const rules = this.#rules.digest();
-    const sinceMs = progressSince(batch, rules);
-    if (sinceMs === undefined) restartProgress(batch, rules, nowMs, false);
-    else if (nowMs - sinceMs > recheckAfterMs) restartProgress(batch, rules, nowMs, true);
   }
 
   #count({ topic, bytes }: ErasedEntry): void {

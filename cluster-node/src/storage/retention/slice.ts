@@ -65,15 +65,25 @@ export class Slice {
 
   /** Erases the entries `seqs`, in ascending order, of a segment. Leaves a damaged segment as it is. */
   erase(segment: Segment, seqs: readonly number[]): void {
+    this.unlessDamaged(() => this.eraseOrThrow(segment, seqs));
+  }
+
+  /** Like `erase`, but throws `DataDamage`. */
+  eraseOrThrow(segment: Segment, seqs: readonly number[]): void {
     // Use a separate batch, because partial changes to a damaged segment must not be written.
     const own = new Batch(this.batch);
+    this.erased.push(...eraseEntries(own, this.#indexes, this.#hash, segment, seqs));
+    for (const change of own.changes()) this.batch.add(change);
+  }
+
+  /** Returns what `read` returns. If that finds damage, records it and returns undefined. */
+  unlessDamaged<Result>(read: () => Result): Result | undefined {
     try {
-      this.erased.push(...eraseEntries(own, this.#indexes, this.#hash, segment, seqs));
+      return read();
     } catch (error) {
       this.skip(error);
-      return;
+      return undefined;
     }
-    for (const change of own.changes()) this.batch.add(change);
   }
 
   /** Records an error caused by damage. Throws any other error. */

@@ -150,6 +150,13 @@ export class JournaledKeyValue implements KeyValueStore {
     await this.#database.wipe(places, (write) => this.#betweenTransfers(write), stop);
   }
 
+  /** Frees the space that values of a short range left in the database when shorter ones replaced them. */
+  async pack(table: Table, range: KeyRange): Promise<void> {
+    // The turn transfers the shorter values, unless it finds an earlier transfer under way.
+    await this.#applying;
+    await this.#database.pack(table, range, (write) => this.#betweenTransfers(write));
+  }
+
   /** Waits until everything is in the database, unless the database has failed, and closes. */
   async close(): Promise<void> {
     this.#isClosing = true;

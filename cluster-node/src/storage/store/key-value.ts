@@ -74,4 +74,9 @@ export interface Database extends KeyValueStore {
     inTurn: (write: () => Promise<void>) => Promise<void>,
     stop: AbortSignal,
   ): Promise<void>;
+  /**
+   * Frees the space that values of a short range left when shorter ones replaced them. Calls `inTurn` with one
+   * transaction, which changes no content. Throws `DISK_FULL` outside of it.
+   */
+  pack(table: Table, range: KeyRange, inTurn: (write: () => Promise<void>) => Promise<void>): Promise<void>;
 }

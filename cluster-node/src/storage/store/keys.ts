@@ -4,6 +4,8 @@
  * ```
  * meta      name                                     → see the readers of each name
  * meta      "archive …"                             → see retention/archived-remains.ts and archive/progress.ts
+ * meta      "loose …"                               → see retention/loose-blocks.ts
+ * meta      "scrub"                                 → see damage/scrub-position.ts
  * meta      "unsigned"                              → see unsigned-commit.ts
  * meta      1 to 3 · topic · 0 · …                   → see views/state-records.ts
  * heads     origin 16                                → ordinal u16 · head, see head-record.ts

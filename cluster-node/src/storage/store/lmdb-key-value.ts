@@ -15,7 +15,8 @@ import {
   type Table,
   tables,
 } from './key-value.ts';
-import { type PageCounts, wipePages } from './wipe-pages.ts';
+import { packingChanges } from './pack-pages.ts';
+import { type InTurn, type PageCounts, wipePages } from './wipe-pages.ts';
 
 type BinaryDatabase = LmdbDatabase<Uint8Array, Uint8Array>;
 
@@ -103,21 +104,39 @@ export class LmdbKeyValue implements Database {
     this.#open();
   }
 
-  wipe(
-    places: readonly Place[],
-    inTurn: (write: () => Promise<void>) => Promise<void>,
-    stop: AbortSignal,
-  ): Promise<void> {
+  wipe(places: readonly Place[], inTurn: InTurn, stop: AbortSignal): Promise<void> {
     const file = {
       pages: () => countPages(this.#databases.values(), statSync(dataFile(this.#folder)).size),
-      keys: (table: Table, { from, to, reverse = false }: KeyRange, limit: number) => {
-        const bounds = reverse ? { start: to, end: from, reverse } : { start: from, end: to };
-        return [...this.#database(table).getKeys({ ...bounds, limit })];
-      },
+      keys: this.#keys.bind(this),
       requireRoom: (bytes: number) => requireRoom(this.#folder, bytes),
       write: (changes: readonly Change[]) => this.write(changes),
     };
     return wipePages(file, places, inTurn, stop);
+  }
+
+  async pack(table: Table, range: KeyRange, inTurn: InTurn): Promise<void> {
+    const file = {
+      pageBytes: countPages([this.#database(table)], 0).bytes,
+      keys: this.#keys.bind(this),
+      shortValue: (of: Table, key: Uint8Array, maxBytes: number) => {
+        const lent = this.#database(of).getBinaryFast(key);
+        return lent === undefined || lent.length > maxBytes ? undefined : copyOf(lent);
+      },
+    };
+    let refusal: unknown;
+    await inTurn(async () => {
+      let changes: Change[];
+      try {
+        changes = packingChanges(file, table, range);
+        await requireRoom(this.#folder, changesLength(changes));
+      } catch (error) {
+        // An error in a turn counts as a failed write, after which the store refuses publishes for a while.
+        refusal = error;
+        return;
+      }
+      if (changes.length > 0) await this.write(changes);
+    });
+    if (refusal !== undefined) throw refusal;
   }
 
   /** Throws after closing if a reader was still open, which is a defect of this class. */
@@ -154,6 +173,11 @@ export class LmdbKeyValue implements Database {
     } catch (error) {
       throw diskTrouble(await commitErrorOf(error));
     }
+  }
+
+  #keys(table: Table, { from, to, reverse = false }: KeyRange, limit: number): Uint8Array[] {
+    const bounds = reverse ? { start: to, exclusiveStart: true, end: from, reverse } : { start: from, end: to };
+    return [...this.#database(table).getKeys({ ...bounds, limit })];
   }
 
   #requireFile(): void {

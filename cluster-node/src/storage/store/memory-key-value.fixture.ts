@@ -44,6 +44,11 @@ export class MemoryKeyValue implements Database {
     return Promise.resolve();
   }
 
+  /** Values take no more space than they need. */
+  pack(): Promise<void> {
+    return Promise.resolve();
+  }
+
   close(): Promise<void> {
     return Promise.resolve();
   }

@@ -13,7 +13,7 @@ import { originLength } from '@grapevine/shared/log/head.ts';
 import type { Batch } from './batch.ts';
 import { readStored } from './damage.ts';
 import type { KeyValue, KeyValueReader } from './key-value.ts';
-import { everything, seqKey, seqOfKey, seqsDownFrom } from './keys.ts';
+import { everything, seqKey, seqOfKey, seqsDownFrom, seqsFrom } from './keys.ts';
 
 /** A stretch of a log, from `firstSeq` up to but excluding `endSeq`. */
 export interface Stretch {
@@ -55,6 +55,15 @@ export function isQuarantined(reader: KeyValueReader, origin: string, seq: numbe
     if (repairedMs === undefined) return seq < endSeq;
   }
   return false;
+}
+
+/** The start of the first stretch from entry `seq` on that is in quarantine now. */
+export function nextQuarantined(reader: KeyValueReader, origin: string, seq: number): number | undefined {
+  for (const pair of reader.range('quarantine', seqsFrom(origin, seq))) {
+    const { firstSeq, repairedMs } = decode(pair);
+    if (repairedMs === undefined) return firstSeq;
+  }
+  return undefined;
 }
 
 /** Every record, by origin and position. */

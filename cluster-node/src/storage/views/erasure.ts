@@ -6,6 +6,7 @@ import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import { entryLength, leafOf, type Segment, type SegmentRecord } from '../../replication/wire/segment.ts';
 import { noteArchived } from '../retention/archived-remains.ts';
+import { shortenSegment } from '../retention/loose-blocks.ts';
 import { encodeStoredSegment } from '../store/archived-segment.ts';
 import type { Batch } from '../store/batch.ts';
 import { damaged, unlessDamaged } from '../store/damage.ts';
@@ -63,7 +64,7 @@ export function eraseEntries(
     removeFromState(batch, entry);
     if (idempotencyKey !== undefined) freed.push({ author, key: idempotencyKey });
   }
-  batch.put('segments', seqKey(origin, firstSeq), encodeStoredSegment({ ...segment, records }));
+  shortenSegment(batch, seqKey(origin, firstSeq), segment.bytes, encodeStoredSegment({ ...segment, records }));
   const place = postingPlaceOf(segment);
   for (const [topic, posting] of postings) {
     if (!removeFromPosting(batch, topic, place, posting)) {

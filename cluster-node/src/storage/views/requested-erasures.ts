@@ -65,8 +65,8 @@ export class RequestedErasures {
   readonly #countsByRequester = new Map<string, number>();
   /** Ids in requests that are being written. */
   readonly #unflushed = new Set<string>();
-  /** Messages whose bodies may be in the store. */
-  readonly #due: DueErasure[] = [];
+  /** Messages whose bodies may be in the store, by id. Each start and each repair adds all of them. */
+  readonly #due = new Map<string, DueErasure>();
   readonly endedRepetitions = new EndedRepetitions();
   /** Called when a message became due. */
   onDue: () => void = () => {};
@@ -123,7 +123,7 @@ export class RequestedErasures {
       if (isFirst) this.#countsByRequester.set(entry.author, this.countOf(entry.author) + 1);
       if (isFirst || topic !== '') this.#topics.set(id, topic);
       this.#unflushed.delete(id);
-      this.#addDue({ id, isNew });
+      this.addDue({ id, isNew });
     }
   }
 
@@ -134,19 +134,22 @@ export class RequestedErasures {
       if (entry.topic === erasuresTopic) this.add(entry, true);
       if (this.#topics.size === 0) continue;
       const id = toHex(hashAt(leafHashes, i));
-      if (this.#topics.has(id)) this.#addDue({ id, isNew: true });
+      if (this.#topics.has(id)) this.addDue({ id, isNew: true });
       const job = entry.topic === resultsTopic ? entry.key : undefined;
-      if (job !== undefined && this.#topics.has(job)) this.#addDue({ id: job, isNew: false });
+      if (job !== undefined && this.#topics.has(job)) this.addDue({ id: job, isNew: false });
     }
   }
 
   /** Returns at most `limit` messages that are due, and forgets that they are. */
   takeDue(limit: number): DueErasure[] {
-    return this.#due.splice(0, limit);
+    const due = this.#due.values().take(limit).toArray();
+    for (const { id } of due) this.#due.delete(id);
+    return due;
   }
 
-  #addDue(erasure: DueErasure): void {
-    this.#due.push(erasure);
+  /** Makes `takeDue` return a message whose erasure was requested. */
+  addDue(erasure: DueErasure): void {
+    if (erasure.isNew || !this.#due.has(erasure.id)) this.#due.set(erasure.id, erasure);
     this.onDue();
   }
 }

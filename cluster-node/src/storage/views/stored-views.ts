@@ -9,12 +9,14 @@ import { erasuresTopic, isInternalTopic } from '@grapevine/shared/log/internal-t
 import type { ClosedLogs } from '../../replication/closed-logs/closed-logs.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import { type Segment, segmentFirstHlc } from '../../replication/wire/segment.ts';
+import { readHead } from '../store/head-record.ts';
 import type { Indexes } from '../store/indexes.ts';
 import type { Change, KeyValueReader } from '../store/key-value.ts';
 import { firstKey, lastKey, postingKey, seqKey, seqOfKey, successor, topicKey, topicOfKey } from '../store/keys.ts';
-import { segmentAt, treeOf } from '../store/stored-log.ts';
+import { treeOf } from '../store/stored-log.ts';
 import { carriersOf, ownerOf, rethrow } from './duplicates.ts';
 import { locate } from './locate.ts';
+import { LogSearch } from './log-search.ts';
 import { FilterScan, nearer, timeBounds, upTo } from './message-filter.ts';
 import {
   compareMessages,
@@ -31,16 +33,11 @@ import { type KeyOfTopic, keyOfTopic } from './state-records.ts';
 import type { StoredEntry } from './stored-entry.ts';
 import type { StoredHeads } from './stored-heads.ts';
 import { decodeTopicRecord, emptyTopic, topicOf } from './topic-record.ts';
+import { TopicSeeker } from './topic-seeker.ts';
 import { isNewestOfKey, type Walk, walkKey, walkState } from './topic-state.ts';
 import { countUnread, unreadAfter, unreadSince } from './unread-count.ts';
 import { unreadFrom } from './unread-from.ts';
 import type { Page, PageQuery, Views } from './views.ts';
-
-/**
- * Maximum number of entries that one call of `since` scans. It limits the duration of a call that finds few matching
- * entries.
- */
-const maxScanned = 2048;
 
 /** The views of a store's flushed data. Each call reads one snapshot. */
 export class StoredViews implements Views {
@@ -195,7 +192,7 @@ export class StoredViews implements Views {
   since(
     ...[since, topics, limit, access = everyTopic, isWanted]: Parameters<Views['since']>
   ): ReturnType<Views['since']> {
-    return this.#after(since, limit, topics, (segment) => {
+    return this.#after(since, limit, new LogSearch(this.#reader, topics, access), (segment) => {
       const visible = this.#visibleIn(segment, topics, access);
       if (isWanted === undefined) return visible;
       return visible.filter((seq) => {
@@ -211,11 +208,11 @@ export class StoredViews implements Views {
     return this.since(since, topics, limit, access, isWantedState);
   }
 
-  /** The entries after `since` that `wantedIn` selects by their sequence numbers. They are all in `topics`, unless that is empty. */
+  /** The entries after `since` that `wantedIn` selects by their sequence numbers, in the segments that `search` visits. */
   #after(
     since: Vector,
     limit: number,
-    topics: ReadonlySet<string>,
+    search: LogSearch,
     wantedIn: (segment: Segment) => readonly number[],
   ): { items: StoredEntry[]; vector: Vector; more: boolean } {
     // Readers who have read all closed logs are the rule, and their reads should not depend on how many there are.
@@ -223,44 +220,25 @@ export class StoredViews implements Views {
     const vector = short ?? new Map(this.#closedLogs.expand(since));
     const readTo = this.#readTo(vector, short !== undefined);
     const items: StoredEntry[] = [];
-    let budget = maxScanned;
-    // Erasures count too, because `erasures` searches whatever is skipped here.
-    const newest = topics.size === 0 ? undefined : this.#newestClock([...topics, erasuresTopic]);
     const heads = short === undefined ? this.#closedLogs.inOrder(this.#heads.all()) : this.#heads.open();
     for (const head of heads) {
       const { origin } = head;
-      if (items.length === limit || budget <= 0) break;
+      if (items.length === limit || search.isExhausted) break;
       let seq = readTo(origin);
-      const start = seq < head.size ? this.#segments.startOf(origin, seq) : undefined;
-      let segment = start === undefined ? undefined : this.#segments.segment(origin, start);
-      while (segment !== undefined && items.length < limit && budget > 0) {
-        // Clock values increase within a log, so the reader of a quiet topic need not search the rest of it.
-        if (newest !== undefined && segmentFirstHlc(segment) > newest) {
-          seq = head.size;
-          break;
-        }
-        const { firstSeq } = segment;
+      let firstSeq = seq < head.size ? this.#segments.startOf(origin, seq) : undefined;
+      while (firstSeq !== undefined && items.length < limit && !search.isExhausted) {
+        const segment = this.#segments.segment(origin, firstSeq);
         const wanted = wantedIn(segment).filter((place) => place >= seq);
         const taken = wanted.slice(0, limit - items.length);
-        items.push(...taken.flatMap((place) => this.readable(origin, firstSeq, place) ?? []));
-        budget -= Math.max(segment.records.length, topics.size);
-        seq = wanted[taken.length] ?? segment.head.size;
-        // The next segment starts at `seq` only if this one has been read to its end.
-        segment = seq === segment.head.size && seq < head.size ? this.#segments.segment(origin, seq) : undefined;
+        items.push(...taken.flatMap((place) => this.readable(origin, segment.firstSeq, place) ?? []));
+        const untaken = wanted[taken.length];
+        seq = untaken ?? search.next(head, segment, wanted.length > 0);
+        if (untaken === undefined) firstSeq = seq < head.size ? seq : undefined;
       }
       if (seq > 0) vector.set(origin, seq);
     }
     const more = heads.some(({ origin, size }) => readTo(origin) < size);
     return { items, vector: short ?? this.#closedLogs.summarise(vector), more };
-  }
-
-  /** The clock value of the newest visible message in any of `topics`; 0 if there is none. */
-  #newestClock(topics: readonly string[]): bigint {
-    return topics.reduce((newest, name) => {
-      const record = this.#reader.get('topics', topicKey(name));
-      const { lastHlc } = record === undefined ? emptyTopic : decodeTopicRecord(name, record);
-      return lastHlc > newest ? lastHlc : newest;
-    }, 0n);
   }
 
   /** Returns a function that returns how many entries of a log `vector` covers. `isShort`: whether it is from `withNewest`. */
@@ -270,27 +248,29 @@ export class StoredViews implements Views {
   }
 
   erasures(since: Vector, until: Vector, topics: ReadonlySet<string>, access = everyTopic): ErasedMessage[] {
-    const erased: ErasedMessage[] = [];
     const [read, reached] = [this.#closedLogs.withNewest(since), this.#closedLogs.withNewest(until)];
     const isShort = read !== undefined && reached !== undefined;
     const readTo = this.#readTo(isShort ? read : this.expand(since), isShort);
-    const newest = this.#newestClock([erasuresTopic]);
-    for (const [origin, end] of isShort ? reached : this.expand(until)) {
-      let seq = readTo(origin);
-      let segment = seq < end ? segmentAt(this.#reader, origin, seq) : undefined;
-      while (segment !== undefined && segmentFirstHlc(segment) <= newest) {
-        const { firstSeq, head } = segment;
-        const records = this.#postedIn(segment, erasuresTopic).filter((place) => place >= seq && place < end);
-        for (const record of records) {
-          const entry = this.#segments.entry(origin, firstSeq, record)?.entry;
-          if (entry !== undefined) erased.push(...erasedBy(entry));
-        }
-        seq = head.size;
-        segment = seq < end ? this.#segments.segment(origin, seq) : undefined;
-      }
-    }
+    const erased = [...(isShort ? reached : this.expand(until))].flatMap(([origin, end]) =>
+      this.#erasuresIn(origin, readTo(origin), end).flatMap(erasedBy).toArray(),
+    );
     // An unknown topic has no name, so only callers with access to all topics learn of these messages.
     return erased.filter(({ topic }) => access.allows(topic) && (topics.size === 0 || topics.has(topic)));
+  }
+
+  /** The records of erasures in a log, from entry `from` up to but excluding `end`. */
+  *#erasuresIn(origin: string, from: number, end: number): Generator<LocalEntry> {
+    const log = from < end ? readHead(this.#reader, origin)?.head : undefined;
+    if (log === undefined) return;
+    const seeker = new TopicSeeker(this.#reader, log, [erasuresTopic]);
+    for (let firstSeq = this.#segments.startOf(origin, from) ?? end; firstSeq < Math.min(end, log.size); ) {
+      const segment = this.#segments.segment(origin, firstSeq);
+      for (const seq of this.#postedIn(segment, erasuresTopic)) {
+        const record = seq >= from && seq < end ? this.record(origin, firstSeq, seq) : undefined;
+        if (record !== undefined) yield record;
+      }
+      firstSeq = seeker.next(segment.head);
+    }
   }
 
   onTopics(listener: (changed: readonly Topic[]) => void): () => void {
@@ -317,7 +297,9 @@ export class StoredViews implements Views {
     if (topics.size === 0) {
       const range = { from: seqKey(origin, firstSeq), to: seqKey(origin, head.size) };
       const hidden = new Set(Array.from(this.#reader.range('hidden', range), ([key]) => seqOfKey(key)));
-      const visible = segment.records.map((_, i) => firstSeq + i).filter((seq) => !hidden.has(seq));
+      const visible = segment.records
+        .flatMap(({ kind }, i) => (kind === 'erased' ? [] : firstSeq + i))
+        .filter((seq) => !hidden.has(seq));
       if (access.isUnlimited) return visible;
       const topicOf = (seq: number): string | undefined => this.#segments.entry(origin, firstSeq, seq)?.entry.topic;
       return visible.filter((seq) => access.allows(topicOf(seq) ?? ''));

@@ -101,11 +101,11 @@ export interface Views {
   ): { items: StoredEntry[]; vector: Vector; more: boolean };
   /** Number of messages of all origins. */
   count(): number;
+  /** Messages whose erasure was requested in the entries that `until` covers and `since` does not. `topics` and `access` are as for `since`. */
+  erasures(since: Vector, until: Vector, topics: ReadonlySet<string>, access?: TopicAccess): ErasedMessage[];
   /**
    * Calls `listener` after each flushed write with the topics that it changed by adding, hiding or erasing messages. A topic
    * without messages has count 0. Returns a function that removes the listener.
    */
-  /** Messages whose erasure was requested in the entries that `until` covers and `since` does not. `topics` and `access` are as for `since`. */
-  erasures(since: Vector, until: Vector, topics: ReadonlySet<string>, access?: TopicAccess): ErasedMessage[];
   onTopics(listener: (changed: readonly Topic[]) => void): () => void;
 }

@@ -1,0 +1,29 @@
+/**
+ * How far the scrub's pass has come, in `meta` as `"scrub" → origin 16 · seq u48`. A pass over a large store takes days,
+ * so a node that began again at every start might never check its last log.
+ */
+import { toHex } from '@grapevine/shared/log/bytes.ts';
+import { originLength } from '@grapevine/shared/log/head.ts';
+import type { Batch } from '../../storage/store/batch.ts';
+import type { KeyValueReader } from '../../storage/store/key-value.ts';
+import { metaKey, seqKey, seqOfKey } from '../../storage/store/keys.ts';
+
+/** The logs of lower origins have been checked, and the entries of this one before `seq`. */
+export interface ScrubPosition {
+  readonly origin: string;
+  readonly seq: number;
+}
+
+const key = metaKey('scrub');
+
+/** Undefined if no pass was interrupted, or if the record is damaged. */
+export function readScrubPosition(reader: KeyValueReader): ScrubPosition | undefined {
+  const value = reader.get('meta', key);
+  if (value?.length !== originLength + 6) return undefined;
+  return { origin: toHex(value.subarray(0, originLength)), seq: seqOfKey(value) };
+}
+
+/** Undefined ends the pass. */
+export function writeScrubPosition(batch: Batch, position: ScrubPosition | undefined): void {
+  batch.add({ table: 'meta', key, value: position && seqKey(position.origin, position.seq) });
+}

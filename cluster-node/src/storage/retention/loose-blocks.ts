@@ -1,0 +1,70 @@
+/**
+ * Counts the bytes that stored segments have lost since `Packer` last packed them, for each *block* of 1,024 entries:
+ *
+ * ```
+ * meta  "loose " · isDue u8 · origin 16 · first seq u48 → bytes u48
+ * ```
+ */
+import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/log/bytes.ts';
+import { originLength } from '@grapevine/shared/log/head.ts';
+import type { Batch } from '../store/batch.ts';
+import type { KeyRange, KeyValueReader } from '../store/key-value.ts';
+import { afterPrefix, metaKey, seqKey, seqOfKey } from '../store/keys.ts';
+
+/** Packing leaves about two pages of a block partly empty, and takes some milliseconds for this many lone entries. */
+const blockEntries = 1_024;
+/** Packing writes a whole block again, so it waits until that frees four pages. */
+const dueBytes = 16 * 1024;
+const countBytes = 6;
+
+const waiting = Uint8Array.of(...metaKey('loose '), 0);
+const due = Uint8Array.of(...metaKey('loose '), 1);
+
+export interface LooseBlock {
+  readonly origin: string;
+  readonly firstSeq: number;
+  readonly bytes: number;
+}
+
+/** Replaces a stored segment by a shorter form of it. */
+export function shortenSegment(batch: Batch, key: Uint8Array, before: Uint8Array, after: Uint8Array): void {
+  batch.put('segments', key, after);
+  const seq = seqOfKey(key);
+  const block = { origin: toHex(key.subarray(0, originLength)), firstSeq: seq - (seq % blockEntries) };
+  const [dueKey, waitingKey] = [keyOf(due, block), keyOf(waiting, block)];
+  const wasDue = batch.get('meta', dueKey);
+  const bytes = countIn(wasDue ?? batch.get('meta', waitingKey)) + Math.max(0, before.length - after.length);
+  const count = new ByteWriter(countBytes, countBytes);
+  count.u48(bytes);
+  if (wasDue === undefined && bytes >= dueBytes) batch.delete('meta', waitingKey);
+  batch.put('meta', wasDue !== undefined || bytes >= dueBytes ? dueKey : waitingKey, count.finish());
+}
+
+/** The first block that is worth packing, after the block `after`. */
+export function nextDueBlock(reader: KeyValueReader, after?: LooseBlock): LooseBlock | undefined {
+  const from = after === undefined ? due : keyOf(due, { ...after, firstSeq: after.firstSeq + 1 });
+  const [pair] = reader.range('meta', { from, to: afterPrefix(due) });
+  if (pair === undefined) return undefined;
+  const place = pair[0].subarray(due.length);
+  return { origin: toHex(place.subarray(0, originLength)), firstSeq: seqOfKey(place), bytes: countIn(pair[1]) };
+}
+
+/** The keys of the block's segments. */
+export function segmentsOf({ origin, firstSeq }: LooseBlock): KeyRange {
+  return { from: seqKey(origin, firstSeq), to: seqKey(origin, firstSeq + blockEntries) };
+}
+
+/** Forgets a block that was packed, unless it has lost more bytes meanwhile. */
+export function forgetBlock(batch: Batch, block: LooseBlock): void {
+  const key = keyOf(due, block);
+  if (countIn(batch.get('meta', key)) === block.bytes) batch.delete('meta', key);
+}
+
+function keyOf(prefix: Uint8Array, { origin, firstSeq }: Omit<LooseBlock, 'bytes'>): Uint8Array {
+  return Buffer.concat([prefix, seqKey(origin, firstSeq)]);
+}
+
+/** A damaged count is 0, because it must not keep a message from being erased. */
+function countIn(value: Uint8Array | undefined): number {
+  return value?.length === countBytes ? new ByteReader(value).u48() : 0;
+}

@@ -1,0 +1,71 @@
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
+import type { Logger } from 'pino';
+import { BackgroundTask } from '../../background-task.ts';
+import type { KeyRange, Table } from '../store/key-value.ts';
+import type { LogStore } from '../store/log-store.ts';
+import { forgetBlock, type LooseBlock, nextDueBlock, segmentsOf } from './loose-blocks.ts';
+
+/** Time between two passes, in milliseconds. It is longer than that of retention, so a block that is expiring changes in between. */
+const passEveryMs = 1_500;
+
+export interface PackerParts {
+  readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
+  readonly pack: (table: Table, range: KeyRange) => Promise<void>;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/**
+ * Makes the space of erased and archived bodies available for new messages, in the background. It packs one block in
+ * each transaction, and then pauses for as long as that took.
+ */
+export class Packer implements Stoppable {
+  readonly name = 'packer';
+  readonly #parts: PackerParts;
+  readonly #task: BackgroundTask;
+  /** The block of this pass that was tried last. A block that fails does not hold up those after it. */
+  #last: LooseBlock | undefined;
+  /** The bytes that blocks had lost in the previous pass, by origin and position. They are removed with their packing. */
+  readonly #seen = new Map<string, number>();
+
+  constructor(parts: PackerParts) {
+    const { clock, logger } = parts;
+    this.#parts = parts;
+    this.#task = new BackgroundTask({
+      name: this.name,
+      everyMs: passEveryMs,
+      run: async () => {
+        const startedMs = clock.monotonicMs();
+        return (await this.packNext()) ? clock.monotonicMs() - startedMs : undefined;
+      },
+      activity: 'packing the database',
+      logger,
+    });
+  }
+
+  start(): void {
+    this.#task.start();
+  }
+
+  /** Waits for the transaction in progress. */
+  stop(): Promise<void> {
+    return this.#task.stop();
+  }
+
+  /** Goes to the next block, and packs it unless it is still losing bytes. Returns false at the end of a pass. */
+  async packNext(): Promise<boolean> {
+    const { store, pack } = this.#parts;
+    const block = nextDueBlock(store.flushed, this.#last);
+    this.#last = block;
+    if (block === undefined) return false;
+    const name = `${block.origin}/${block.firstSeq}`;
+    const isQuiet = this.#seen.get(name) === block.bytes;
+    this.#seen.set(name, block.bytes);
+    if (!isQuiet) return true;
+    await pack('segments', segmentsOf(block));
+    this.#seen.delete(name);
+    await store.maintain((batch) => forgetBlock(batch, block));
+    return true;
+  }
+}

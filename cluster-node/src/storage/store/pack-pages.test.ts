@@ -1,0 +1,72 @@
+import assert from 'node:assert/strict';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { SeededRandom } from '@grapevine/shared/ports/random.ts';
+import { everything, seqKey } from './keys.ts';
+import { dataFile, LmdbKeyValue } from './lmdb-key-value.ts';
+
+const root = mkdtempSync(join(tmpdir(), 'grapevine-pack-'));
+after(() => rmSync(root, { recursive: true }));
+
+const table = 'segments';
+const origin = 'ab'.repeat(16);
+const directly = (write) => write();
+const blockOf = (seq) => ({ from: seqKey(origin, seq), to: seqKey(origin, seq + 1_024) });
+const contents = (database) => Array.from(database.range(table, everything), (pair) => Buffer.concat(pair).toHex());
+const changes = (seqs, bytesOf) => seqs.map((seq) => ({ table, key: seqKey(origin, seq), value: bytesOf(seq) }));
+const upTo = (count) => Array.from({ length: count }, (_, seq) => seq);
+
+function newDatabase(t) {
+  const folder = mkdtempSync(join(root, 'p-'));
+  const database = LmdbKeyValue.open(folder, { readOnly: false });
+  t.after(() => database.close());
+  return { folder, database };
+}
+
+for (const bytes of [540, 1_800]) {
+  test(`values of 200 bytes that replaced ones of ${bytes} take at most 290, also before longer ones`, async (t) => {
+    const { database } = newDatabase(t);
+    const [count, shortened] = [4_200, 4_096];
+    await database.write(changes(upTo(count), (seq) => Buffer.alloc(bytes, `${seq};`)));
+    await database.write(changes(upTo(shortened), (seq) => Buffer.alloc(200, `${seq}.`)));
+    const before = contents(database);
+    for (let seq = 0; seq < shortened; seq += 1_024) await database.pack(table, blockOf(seq), directly);
+    assert.deepEqual(contents(database), before);
+    await database.write(changes(upTo(count).slice(shortened), () => undefined));
+    assert.ok(database.usedBytes < 290 * shortened + 65_536, `found ${database.usedBytes / shortened} bytes each`);
+  });
+}
+
+for (const seed of [1, 2, 3]) {
+  test(`packing changes no value, and leaves no copy of a text that a wipe would miss (seed ${seed})`, async (t) => {
+    const { folder, database } = newDatabase(t);
+    const random = new SeededRandom(seed);
+    const seqs = upTo(2_048);
+    const lengths = [300, 300, 900, 900, 1_900, 2_200, 3_000];
+    const textOf = (seq) =>
+      Buffer.alloc(seq % 97 === 0 ? 9_000 : lengths[random.below(lengths.length)], `text ${seq};`);
+    await database.write(changes(seqs, textOf));
+    const erase = (some) => database.write(changes(some, () => Buffer.alloc(200)));
+    const [expired, erased] = [0, 1].map((half) => seqs.filter((seq) => seq % 3 === half));
+    await erase(expired);
+    const before = contents(database);
+    for (const seq of [512, 0, 1_024, 1_536]) await database.pack(table, blockOf(seq), directly);
+    assert.deepEqual(contents(database), before);
+    await erase(erased);
+    await database.wipe(
+      changes(
+        erased.filter((seq) => seq % 64 === 1),
+        () => undefined,
+      ),
+      directly,
+      t.signal,
+    );
+    const found = new Set(readFileSync(dataFile(folder), 'latin1').match(/text \d+;/g));
+    assert.deepEqual(
+      erased.filter((seq) => found.has(`text ${seq};`)),
+      [],
+    );
+  });
+}
