@@ -25,6 +25,7 @@ import { replacedNodes } from './replaced-nodes.ts';
 import { reportPage, resultsDocument, updatedDocument } from './report-page.ts';
 import { scale } from './scale.ts';
 import { services } from './services.ts';
+import { steady } from './steady.ts';
 import { storedMessages } from './stored-messages.ts';
 import { tree } from './tree.ts';
 import { visible } from './visible.ts';
@@ -48,6 +49,7 @@ const benchmarks: readonly Benchmark[] = [
   replacedNodes,
   scale,
   services,
+  steady,
   storedMessages,
   tree,
   visible,

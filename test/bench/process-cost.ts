@@ -8,9 +8,20 @@ const bytesPerMb = 1_000_000;
 
 /** CPU time of all threads of a process, its own and the kernel's on its behalf (proc_pid_stat(5), fields 14 and 15). */
 export function cpuMicroseconds(pid: number | undefined): number {
-  const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
-  const [, ...fields] = stat.slice(stat.lastIndexOf(')')).split(' ');
-  return (Number(fields[11]) + Number(fields[12])) * tickMicroseconds;
+  return microsecondsIn(`/proc/${pid}/stat`, 14);
+}
+
+/** CPU time of the children of this process that have ended (fields 16 and 17). */
+export function endedChildrenCpuMicroseconds(): number {
+  return microsecondsIn('/proc/self/stat', 16);
+}
+
+/** The sum of a field and the next one. */
+function microsecondsIn(file: string, field: number): number {
+  const stat = readFileSync(file, 'utf8');
+  // The second field is the name in brackets, which may contain spaces.
+  const fields = stat.slice(stat.lastIndexOf(')')).split(' ');
+  return (Number(fields[field - 2]) + Number(fields[field - 1])) * tickMicroseconds;
 }
 
 /**

@@ -7,6 +7,10 @@ import type { Stack } from './stack.ts';
 
 /** Above what the load reaches, because all requests come from one address. */
 const rate = JSON.stringify({ perSecond: 10_000_000, burst: 10_000_000 });
+export const withoutRateLimits = {
+  GRAPEVINE_GATEWAY__RATE_LIMIT__PRINCIPAL: rate,
+  GRAPEVINE_GATEWAY__RATE_LIMIT__ADDRESS: rate,
+};
 
 const keySetSchema = z.object({ keys: z.array(z.object({ kid: z.string(), k: z.string().optional() })) });
 
@@ -24,8 +28,12 @@ export async function startDefaultCluster(
   checkout?: string,
   single = false,
 ): Promise<DefaultCluster> {
-  const environment = { GRAPEVINE_GATEWAY__RATE_LIMIT__PRINCIPAL: rate, GRAPEVINE_GATEWAY__RATE_LIMIT__ADDRESS: rate };
-  const cluster = await startCluster({ dataDir, single, environment, ...(checkout === undefined ? {} : { checkout }) });
+  const cluster = await startCluster({
+    dataDir,
+    single,
+    environment: withoutRateLimits,
+    ...(checkout === undefined ? {} : { checkout }),
+  });
   return {
     name,
     gateway: cluster.gateway,
