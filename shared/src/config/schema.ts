@@ -137,7 +137,7 @@ const scrub = z
       .max(1024 * 1024 * 1024)
       .default(1024 * 1024)
       .describe(
-        'Stored bytes to read and verify per second; a quarter of it under load. Higher: damage is found sooner, with more load on CPU and disk.',
+        'Stored bytes to read and verify per second; down to a quarter of it under load. A short segment counts as 16 KiB. Higher: damage is found sooner, with more load on CPU and disk.',
       ),
     compareMs: z
       .int()
