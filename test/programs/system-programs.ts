@@ -76,6 +76,16 @@ export const systemPrograms: readonly SystemProgram[] = [
     },
   },
   {
+    name: 'pgbouncer',
+    use: 'the outbox behind a pooler',
+    purposes: tests,
+    source: {
+      ...fileOf('pgbouncer', 'usr/sbin/pgbouncer'),
+      // Their names in Debian 12.
+      libraries: debian('libc-ares2', 'libevent-2.1-7', 'libpam0g', 'libssl3', 'libsystemd0'),
+    },
+  },
+  {
     name: 'glewlwyd',
     use: 'sign-in at a real provider',
     purposes: tests,
