@@ -193,7 +193,7 @@ export class Grapevine {
     messages: readonly Publication[],
     { signal, ...rest }: PublishAllOptions & Pick<PublishCallOptions, 'signal'> = {},
   ): Promise<readonly PublishResult[]> {
-    warnOfUnknown(rest, 'acks', 'requireAcks', 'inOrder');
+    warnOfUnknown(rest, 'acks', 'requireAcks', 'inOrder', 'atomic');
     const drafts = await Promise.all(messages.map(({ topic, body, ...options }) => readDraft(topic, body, options)));
     await unlessAborted(this.#subscriptions.started(), signal);
     const results = await publishDrafts(this.#api, drafts, rest, this.#call(signal));

@@ -168,6 +168,20 @@ describe('outbox', () => {
     return page.items.map(({ body }) => body);
   }
 
+  test('an atomic outbox is stored as a whole or not at all', async () => {
+    const send = async (items: readonly unknown[]) => {
+      const init = post(
+        { items },
+        { 'grapevine-atomic': 'true', ...mobile.identity({ scopes: ['messages:write:atomic'] }) },
+      );
+      return gist(outboxSchema.parse(await (await mobile.call('/outbox', init)).json()));
+    };
+    const [first, last] = [item('first', 'first', 'atomic'), item('last', 'last', 'atomic')];
+    assert.deepEqual(await send([first, item('bad', '', 'no topic'), last]), Array(3).fill('INVALID_TOPIC'));
+    assert.deepEqual(await send([first, item('bad', '', 'forbidden'), last]), Array(3).fill('FORBIDDEN'));
+    assert.deepEqual(await send([first, last]), ['new', 'new']);
+  });
+
   test('accepts all items in order, and stores no duplicates when they are sent again', async () => {
     const items = ['1', '2', '3'].map((key) => item(key));
     const first = await deliver(items);

@@ -2,7 +2,7 @@ import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
 import type { ClusterClient } from '@grapevine/shared/cluster-client/cluster-client.ts';
 import { refusedMessages } from '@grapevine/shared/cluster-client/refused-messages.ts';
 import { expected } from '@grapevine/shared/contracts/expected.ts';
-import { consistencyHeader, inOrderHeader } from '@grapevine/shared/contracts/headers.ts';
+import { atomicHeader, consistencyHeader, inOrderHeader } from '@grapevine/shared/contracts/headers.ts';
 import { hashSchema, originSchema, tokenSchema } from '@grapevine/shared/contracts/identifiers.ts';
 import { draftSchema } from '@grapevine/shared/contracts/message.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
@@ -28,12 +28,18 @@ const outboxBodySchema = z.strictObject({
 });
 const outboxItemSchema = draftSchema.required({ idempotencyKey: true });
 
-const inOrderSchema = z.enum(['true', 'false']).optional();
+const flagSchema = z.enum(['true', 'false']).optional();
 const inOrderParameter: Parameter = {
   name: 'Grapevine-In-Order',
   in: 'header',
-  schema: inOrderSchema,
+  schema: flagSchema,
   description: 'With `true`, all items after one that gets QUEUE_FULL get this error too, so that none overtakes it.',
+};
+const atomicParameter: Parameter = {
+  name: 'Grapevine-Atomic',
+  in: 'header',
+  schema: flagSchema,
+  description: 'With `true`, no item is stored if one is refused. The others get its error too.',
 };
 
 /** Result of one item of an outbox: the stored message, or the error. */
@@ -84,7 +90,7 @@ export const outboxEndpoints = [
     summary: 'Send messages written offline',
     description: `Up to ${maxOutboxItems} messages, oldest first. The response has one result per item, in the same order. Valid items are accepted together and in order. If the response is lost or the whole request fails with a retryable error, the items may be stored: send the same request again. After 413, send fewer items at once.`,
     scope: operations.publish.scope,
-    parameters: [earlierToken, inOrderParameter],
+    parameters: [earlierToken, inOrderParameter, atomicParameter],
     query: publishQuerySchema,
     body: {
       name: 'Outbox',
@@ -104,8 +110,9 @@ export const outboxEndpoints = [
     errors: [...publishErrors, 'INVALID_CURSOR', 'TOO_FEW_COPIES'],
     async handle({ request, caller, query, body }, { cluster }) {
       const joined = tokenJoiner(request);
-      const isInOrder = parseInput(inOrderSchema, request.headers[inOrderHeader], inOrderHeader) === 'true';
-      const { results, token: written } = await deliver(cluster, caller, body.items.map(slotOf), query, isInOrder);
+      const isSet = (name: string): boolean => parseInput(flagSchema, request.headers[name], name) === 'true';
+      const mode = { isInOrder: isSet(inOrderHeader), isAtomic: isSet(atomicHeader) };
+      const { results, token: written } = await deliver(cluster, caller, body.items.map(slotOf), query, mode);
       if (written === undefined) return { body: { results } };
       const token = joined(written);
       return { headers: { [consistencyHeader]: token }, body: { results, token } };
@@ -137,12 +144,17 @@ async function deliver(
   caller: Caller,
   slots: readonly Slot[],
   concern: z.output<typeof publishQuerySchema>,
-  isInOrder: boolean,
+  { isInOrder, isAtomic }: { readonly isInOrder: boolean; readonly isAtomic: boolean },
 ): Promise<z.output<typeof outboxSchema>> {
   const results = slots.map((slot) => ('rejected' in slot ? slot.rejected : undefined));
   let open = slots.flatMap((slot, place) => ('item' in slot ? [{ ...slot, place }] : []));
   let token: string | undefined;
   while (open.length > 0) {
+    const refused = isAtomic ? results.find((result) => result !== undefined && 'error' in result) : undefined;
+    if (refused !== undefined) {
+      for (const { place, item } of open) results[place] = { ...refused, idempotencyKey: item.idempotencyKey };
+      break;
+    }
     try {
       const messages = open.map(({ item }) => item);
       const outcome = await cluster.publish(caller, { messages, ...concern });

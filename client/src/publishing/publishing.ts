@@ -20,6 +20,8 @@ export interface Copies {
 export interface PublishAllOptions extends Copies {
   /** Whether all messages after one that gets `QUEUE_FULL` get this error too, so that none overtakes it. */
   readonly inOrder?: boolean | undefined;
+  /** Whether no message is stored if one is refused. The others then get its error too. Servers of release 0.3.0 ignore it. */
+  readonly atomic?: boolean | undefined;
 }
 
 export interface Published {
@@ -49,14 +51,14 @@ interface OutboxResponse {
 export async function publishDrafts(
   api: Api,
   items: readonly Draft[],
-  { inOrder, ...copies }: PublishAllOptions,
+  { inOrder, atomic, ...copies }: PublishAllOptions,
   options: CallOptions,
 ): Promise<readonly ItemResult[]> {
   const errorIn = (response: unknown, mayRenew: boolean): GrapevineError | undefined => {
     const forbidden = mayRenew ? resultsIn(api, response).find(({ error }) => error?.code === 'FORBIDDEN') : undefined;
     return forbidden === undefined ? undefined : errorFrom(forbidden.error, 'The message was refused.');
   };
-  const headers = inOrder === true ? { 'grapevine-in-order': 'true' } : {};
+  const headers = { ...(inOrder && { 'grapevine-in-order': 'true' }), ...(atomic && { 'grapevine-atomic': 'true' }) };
   const call: Call = { method: 'POST', path: outboxPath(copies), body: { items }, headers, errorIn };
   return resultsIn(api, await api.call(call, options));
 }

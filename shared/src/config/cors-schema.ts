@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { cellHeader } from '../contracts/cells.ts';
-import { consistencyHeader, inOrderHeader, sessionHeader } from '../contracts/headers.ts';
+import { atomicHeader, consistencyHeader, inOrderHeader, sessionHeader } from '../contracts/headers.ts';
 
 /**
  * An origin as browsers send it (RFC 6454 section 6.1): scheme, host, and the port unless it is the scheme's default. Any scheme is
@@ -52,6 +52,7 @@ export const cors = z
         sessionHeader,
         cellHeader,
         inOrderHeader,
+        atomicHeader,
         'traceparent',
         'tracestate',
         'x-api-key',

@@ -15,6 +15,9 @@ export const sessionHeader = 'grapevine-session';
  */
 export const inOrderHeader = 'grapevine-in-order';
 
+/** With the value `true`, the items of an outbox are stored together or not at all. Release 0.3.0 ignores it. */
+export const atomicHeader = 'grapevine-atomic';
+
 /**
  * The caller's signed identity, which the gateway sends to BFFs and BFFs send to nodes. The gateway removes this header from requests
  * of clients.
