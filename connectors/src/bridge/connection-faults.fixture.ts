@@ -5,7 +5,7 @@ import { type Fault, faultKinds, Relay, randomFault } from '@grapevine/test/fixt
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { jobOf } from './job.fixture.ts';
 import { MemoryCluster } from './memory-cluster.fixture.ts';
-import type { Source, Start } from './source.ts';
+import type { ReceiptTopic, Source, Start } from './source.ts';
 import type { Target } from './target.ts';
 
 /** A new, empty stream on a real server. */
@@ -13,7 +13,7 @@ export interface TestSource {
   /** `host:port` of the server. */
   readonly address: string;
   /** Reaches the server at `address`. It should give up on a silent one within about a second. */
-  openSource(address: string, start: Start): Promise<Source>;
+  openSource(address: string, start: Start, receipts: ReceiptTopic): Promise<Source>;
   /** Bypasses the relay, as another program would. */
   add(body: string): Promise<unknown>;
 }
@@ -79,7 +79,7 @@ function testDirection<Stream extends TestSource>(
 async function incoming(stream: TestSource, relay: Relay, beforeEach: () => void): Promise<void> {
   const cluster = new MemoryCluster();
   await using resources = new AsyncDisposableStack();
-  const route = cluster.startRoute((start) => stream.openSource(relay.address, start));
+  const route = cluster.startRoute((...at) => stream.openSource(relay.address, ...at));
   resources.defer(() => route.stop());
   for (const body of bodies) {
     beforeEach();

@@ -33,3 +33,32 @@ test('does not report messages as published if it is stopped meanwhile', async (
   });
   await assert.rejects(publisher.publish(drafts, stop.signal), { name: 'AbortError' });
 });
+
+test('each message is stored with its receipt, also if it is refused, was left out, or its queue has little room', async () => {
+  const stored = [];
+  const publisher = publisherWith(async (messages, { atomic }) => {
+    const jobs = messages.filter(({ topic }) => topic === 'jobs');
+    let error: GrapevineError | undefined;
+    if (jobs.length > 2) error = new GrapevineError('QUEUE_FULL', 'no room');
+    else if (jobs.some(({ body }) => body === 'refused')) error = new GrapevineError('SCHEMA_MISMATCH', 'no order');
+    assert.equal(atomic, true);
+    if (error === undefined) stored.push(messages.map(({ topic, body }) => `${topic} ${body}`).join(', '));
+    return messages.map(() => ({ error }));
+  });
+  const bodies = { 1: 'a', 2: 'b', 4: 'refused', 5: 'c' };
+  const drafts = Object.entries(bodies).map(([index, body]) => ({
+    index: Number(index),
+    origin: index,
+    publication: { topic: 'jobs', body },
+  }));
+  const receiptOf = (start, end) => ({ topic: 'receipts', body: `${start}-${end}` });
+  const { signal } = new AbortController();
+  assert.equal(await publisher.publishWithReceipts(drafts, { count: 7, receiptOf }, signal), 1);
+  await publisher.publishWithReceipts([], { count: 2, receiptOf }, signal);
+  assert.deepEqual(stored, [
+    'jobs a, jobs b, receipts 0-4',
+    'bridge/in.dead refused, receipts 4-5',
+    'jobs c, receipts 5-7',
+    'receipts 0-2',
+  ]);
+});

@@ -18,6 +18,18 @@ const causedByContent: readonly string[] = ['PAYLOAD_TOO_LARGE', 'INVALID_ARGUME
 /** Reasons that lie in the configuration, not in the message. */
 const causedByCredentials: readonly string[] = ['UNAUTHENTICATED', 'REVOKED', 'UNKNOWN_CELL', 'WRONG_CELL'];
 
+/** The messages that a source with receipts has returned together. Those that were left out have no draft. */
+export interface Batch {
+  readonly count: number;
+  readonly receiptOf: (start: number, end: number) => Publication;
+}
+
+/** With `atomic`, a request is stored as a whole or not at all. */
+interface RequestOptions {
+  readonly signal: AbortSignal;
+  readonly atomic?: boolean;
+}
+
 /**
  * Publishes the messages of an incoming route. Those with the same key go in one request after the other, so that they keep their order,
  * and so do all without a key.
@@ -52,17 +64,63 @@ export class InOrderPublisher {
     return rejected.reduce((sum, count) => sum + count, drafts.length - intact.length);
   }
 
+  /**
+   * Like `publish`, but one request after the other, each with the receipt for its messages. A request that is refused
+   * is halved until the cause is alone, and its dead letter then goes with the receipt.
+   */
+  async publishWithReceipts(drafts: readonly Draft[], batch: Batch, signal: AbortSignal): Promise<number> {
+    const open = drafts.length === 0 ? [drafts] : [...requestsOf(drafts, maxRequestItems - 1)];
+    let rejected = 0;
+    for (let start = 0; start < batch.count; ) {
+      const request = open.shift() ?? [];
+      const end = open[0]?.[0]?.index ?? batch.count;
+      const receipt = batch.receiptOf(start, end);
+      const defect = request.find((draft) => draft.defect !== undefined)?.defect;
+      const reason = defect ?? (await this.#reasonAgainst(request, receipt, signal));
+      if (reason !== undefined && request.length > 1) {
+        const half = Math.ceil(request.length / 2);
+        open.unshift(request.slice(0, half), request.slice(half));
+        continue;
+      }
+      if (reason !== undefined && request[0] !== undefined) {
+        await this.#bury(request[0], reason, signal, receipt);
+        rejected += 1;
+      }
+      start = end;
+    }
+    return rejected;
+  }
+
+  /** Publishes drafts with their receipt, or returns why not. A single one is refused only for good. */
+  async #reasonAgainst(
+    drafts: readonly Draft[],
+    receipt: Publication,
+    signal: AbortSignal,
+  ): Promise<string | undefined> {
+    const messages = [...drafts.map(({ publication }) => publication), receipt];
+    const options = { signal, atomic: true };
+    // A queue may never have room for all of them at once.
+    const refusals = await (drafts.length > 1
+      ? this.#refusalsOf(messages, options).catch((error) => (isQueueFull(error) ? [error] : Promise.reject(error)))
+      : this.#refusalsWhenRoom(messages, options));
+    const refusal = refusals.find(Boolean);
+    if (refusal === undefined) return undefined;
+    const isOfReceipt = refusals.indexOf(refusal) === drafts.length;
+    if (isOfReceipt || this.#lacksPermission(refusal)) throw refusal;
+    return refusal.message;
+  }
+
   /** Publishes messages of the route about itself. Throws if one is refused. */
   async publishOwn(messages: readonly Publication[], signal: AbortSignal): Promise<void> {
-    const [refusal] = messages.length === 0 ? [] : (await this.#refusalsOf(messages, signal)).filter(Boolean);
+    const [refusal] = messages.length === 0 ? [] : (await this.#refusalsOf(messages, { signal })).filter(Boolean);
     if (refusal !== undefined) throw refusal;
   }
 
   async #publishInOrder(drafts: readonly Draft[], signal: AbortSignal): Promise<number> {
     let rejected = 0;
-    for (const request of requestsOf(drafts)) {
+    for (const request of requestsOf(drafts, maxRequestItems)) {
       const publications = request.map(({ publication }) => publication);
-      const refusals = await this.#refusalsWhenRoom(publications, signal);
+      const refusals = await this.#refusalsWhenRoom(publications, { signal });
       for (const [i, draft] of request.entries()) {
         const refusal = refusals[i];
         if (refusal === undefined) continue;
@@ -77,13 +135,14 @@ export class InOrderPublisher {
   /** Like `#refusalsOf`, but waits while a work queue is full. The other system keeps the later messages meanwhile. */
   async #refusalsWhenRoom(
     messages: readonly Publication[],
-    signal: AbortSignal,
+    options: RequestOptions,
   ): Promise<(GrapevineError | undefined)[]> {
+    const { signal } = options;
     for (let attempt = 1; ; attempt++) {
       try {
-        return await this.#refusalsOf(messages, signal);
+        return await this.#refusalsOf(messages, options);
       } catch (error) {
-        if (!(error instanceof GrapevineError && error.code === 'QUEUE_FULL')) throw error;
+        if (!isQueueFull(error)) throw error;
         if (attempt === attemptsBeforeWarning)
           this.#logger.warn({ reason: error.message }, 'messages wait for a full queue');
         await pause((error.retryAfterSeconds ?? 1) * 1_000, signal);
@@ -98,7 +157,10 @@ export class InOrderPublisher {
   }
 
   /** Publishes messages, and returns for each why it was refused for good, or undefined. Throws for all other failures. */
-  async #refusalsOf(messages: readonly Publication[], signal: AbortSignal): Promise<(GrapevineError | undefined)[]> {
+  async #refusalsOf(
+    messages: readonly Publication[],
+    options: RequestOptions,
+  ): Promise<(GrapevineError | undefined)[]> {
     let refusals: (GrapevineError | undefined)[] = [];
     try {
       const { acks } = this.#config;
@@ -106,28 +168,33 @@ export class InOrderPublisher {
         acks,
         requireAcks: acks > 1,
         inOrder: true,
-        signal,
+        ...options,
       });
       refusals = results.map(({ error }) => error);
     } catch (error) {
       if (!(error instanceof GrapevineError && causedByContent.includes(error.code))) throw error;
-      if (messages.length === 1) return [error];
-      for (const message of messages) refusals.push(...(await this.#refusalsOf([message], signal)));
+      if (messages.length === 1 || options.atomic) return [error];
+      for (const message of messages) refusals.push(...(await this.#refusalsOf([message], options)));
     }
     const failure = refusals.find((error) => error && (error.retryable || causedByCredentials.includes(error.code)));
     if (failure !== undefined) throw failure;
     return refusals;
   }
 
-  async #bury(draft: Draft, reason: string, signal: AbortSignal): Promise<void> {
+  async #bury(draft: Draft, reason: string, signal: AbortSignal, receipt?: Publication): Promise<void> {
     let refusal: GrapevineError | undefined;
     for (const letter of deadLetterForms(this.#route, draft, reason)) {
-      [refusal] = await this.#refusalsOf([letter], signal);
+      const messages = receipt === undefined ? [letter] : [letter, receipt];
+      refusal = (await this.#refusalsOf(messages, { signal, atomic: receipt !== undefined })).find(Boolean);
       if (refusal === undefined) break;
     }
     if (refusal !== undefined) throw refusal;
     this.#logger.error({ origin: draft.origin, reason }, 'a message cannot be copied; it is a dead letter');
   }
+}
+
+function isQueueFull(error: unknown): error is GrapevineError {
+  return error instanceof GrapevineError && error.code === 'QUEUE_FULL';
 }
 
 /** Divides messages so that all with the same key are in one list. */
@@ -142,12 +209,12 @@ function lanesOf(drafts: readonly Draft[]): readonly (readonly Draft[])[] {
   return all;
 }
 
-function* requestsOf(drafts: readonly Draft[]): Generator<readonly Draft[]> {
+function* requestsOf(drafts: readonly Draft[], maxItems: number): Generator<readonly Draft[]> {
   let request: Draft[] = [];
   let bytes = 0;
   for (const draft of drafts) {
     const size = Buffer.byteLength(JSON.stringify(draft.publication));
-    if (request.length === maxRequestItems || (request.length > 0 && bytes + size > maxRequestBytes)) {
+    if (request.length === maxItems || (request.length > 0 && bytes + size > maxRequestBytes)) {
       yield request;
       [request, bytes] = [[], 0];
     }

@@ -12,6 +12,8 @@ export interface Draft {
   /** The publication before an expression has reshaped it. */
   readonly original?: Draft['publication'];
   readonly storedMs?: number | undefined;
+  /** Among the messages that were read with it. */
+  readonly index: number;
   /** The place and the position at which the source has it. */
   readonly origin: string;
   /** Why it must not be published. */
@@ -42,14 +44,16 @@ export class IncomingDrafts {
 
   /** Leaves out messages that were in their topic before. */
   draftsOf(messages: readonly SourceMessage[]): Draft[] {
-    return messages.flatMap((message) => {
+    return messages.flatMap((message, index) => {
       const topic = this.#topic.replaceAll('{subject}', () => message.subject.replaceAll('.', '/'));
       const path = placesIn(message.headers);
-      return path.includes(placeOfTopic(this.#cluster, topic)) ? [] : [this.#draftOf(message, topic, path)];
+      return path.includes(placeOfTopic(this.#cluster, topic))
+        ? []
+        : [{ ...this.#draftOf(message, topic, path), index }];
     });
   }
 
-  #draftOf(message: SourceMessage, topic: string, path: readonly string[]): Draft {
+  #draftOf(message: SourceMessage, topic: string, path: readonly string[]): Omit<Draft, 'index'> {
     const { position, mark, headers, body, storedMs, defect } = message;
     const id = message.id ?? (this.#hasMarkedKeys ? `${position}@${mark}` : position);
     const { text, headers: encoding } = textOf(body);

@@ -233,3 +233,19 @@ test('a route is not copying before its source has responded', async () => {
   await until('it has a position', async () => (await route.report()).position);
   assert.equal((await route.report()).state, 'starting');
 });
+
+test('a busy route that stops finishes its batch and saves its position, so that nothing is evaluated again', async () => {
+  const cluster = new MemoryCluster();
+  const publishAll = cluster.publishAll.bind(cluster);
+  const stopped = Promise.withResolvers();
+  cluster.publishAll = async (messages, options) => {
+    if (messages[0].body === '50') stopped.resolve(route.stop());
+    options?.signal.throwIfAborted();
+    return publishAll(messages);
+  };
+  let position = 0;
+  const next = async () => [messageOf(++position, String(position))];
+  const { route } = start(cluster, [], { source: { next } });
+  await stopped.promise;
+  assert.equal(cluster.in('bridge/test').at(-1).body.position, '50');
+});

@@ -14,12 +14,12 @@ import type { RouteMetrics } from './route-metrics.ts';
 import { RouteRun } from './route-run.ts';
 import type { Health } from './route-state.ts';
 import { type Progress, progressAt, SavedPosition } from './saved-position.ts';
-import type { Copied, Delay, Source, Start } from './source.ts';
+import type { Copied, Delay, ReceiptTopic, Source, SourceMessage, Start } from './source.ts';
 
 export interface IncomingPorts {
   readonly grapevine: Pick<Grapevine, 'messages' | 'publish' | 'publishAll'>;
   /** Connects to the other system. */
-  readonly openSource: (start: Start) => Promise<Source>;
+  readonly openSource: (start: Start, receipts: ReceiptTopic) => Promise<Source>;
   /** Absent if the route has no expressions. */
   readonly evaluate?: Evaluate | undefined;
   readonly clock: Clock;
@@ -39,6 +39,12 @@ export interface IncomingReport {
 }
 
 /**
+ * Time for a route that stops to finish its batch, and to save its position, in milliseconds. Otherwise its successor
+ * would apply changed expressions to messages that were handled already.
+ */
+const [finishMs, saveMs] = [3_000, 2_000];
+
+/**
  * Publishes the messages of another system in their order, until it is stopped. Each message has an idempotency key made from its position,
  * so that none is stored twice.
  */
@@ -48,6 +54,9 @@ export class IncomingRoute implements Stoppable {
   readonly #ports: IncomingPorts;
   readonly #run: RouteRun;
   readonly #intents: CopyIntents;
+  readonly #receipts: ReceiptTopic;
+  /** Ends publishes. */
+  readonly #cancelling = new AbortController();
   /** Where a new route begins. */
   #start: Start;
   #progress: Progress | undefined;
@@ -59,6 +68,7 @@ export class IncomingRoute implements Stoppable {
     this.#config = config;
     this.#ports = ports;
     this.#intents = new CopyIntents(`bridge/${name}`);
+    this.#receipts = { name: `bridge/${name}.receipts`, grapevine: ports.grapevine };
     this.#start = startOf(config.start);
     this.#run = new RouteRun(name, ports, (run) => this.#copy(run));
   }
@@ -69,12 +79,15 @@ export class IncomingRoute implements Stoppable {
     return { name: this.name, direction: 'in', ...state, ...position };
   }
 
-  stop(): Promise<void> {
-    return this.#run.stop();
+  async stop(): Promise<void> {
+    const timer = setTimeout(() => this.#cancelling.abort(), finishMs);
+    await this.#run.stop();
+    clearTimeout(timer);
   }
 
   async #copy(run: RouteRun): Promise<void> {
     const { signal } = run;
+    const { signal: cancelled } = this.#cancelling;
     const { grapevine, openSource, evaluate, clock, metrics, logger } = this.#ports;
     const start = this.#start;
     // If this attempt fails, the next one copies what arrives in the meantime.
@@ -84,14 +97,14 @@ export class IncomingRoute implements Stoppable {
     const saved = await SavedPosition.read(topic, grapevine, clock);
     const before = saved.resume(this.#progress);
     const hasLostCopied = await this.#hasLost(await this.#intents.readAfter(before, grapevine));
-    const source = await openSource(before ?? start);
+    const source = await openSource(before ?? start, this.#receipts);
     // A source that waits for messages ends its wait when it is closed.
     const close = (): void => void source.close().catch(() => undefined);
     signal.addEventListener('abort', close);
+    const publisher = new InOrderPublisher(topic, this.#config, grapevine, logger);
     try {
-      const publisher = new InOrderPublisher(topic, this.#config, grapevine, logger);
       const advance = async (progress: Progress): Promise<void> => {
-        await publisher.publishOwn(saved.drafts(progress), signal);
+        await publisher.publishOwn(saved.drafts(progress), cancelled);
         this.#progress = progress;
         source.acknowledge?.(progress);
       };
@@ -101,22 +114,25 @@ export class IncomingRoute implements Stoppable {
       let progress = progressAt(source, before, source.isRenumbered || hasLostCopied);
       await advance(progress);
       const drafts = new IncomingDrafts(progress, this.#config.topic, cluster);
-      for (let reading = source.next(); !signal.aborted; ) {
-        const messages = await reading;
+      const { receiptOf } = source;
+      for (let reading: ReturnType<Source['next']> | undefined; !signal.aborted; ) {
+        const messages: readonly SourceMessage[] = await (reading ?? source.next());
         this.#setDelay(source.delay);
         // The next messages arrive while these are published.
-        reading = source.next();
-        reading.catch(() => undefined);
+        reading = receiptOf === undefined ? source.next() : undefined;
+        reading?.catch(() => undefined);
         const arrived = drafts.draftsOf(messages);
         const publications = evaluate === undefined ? arrived : await reshapeDrafts(arrived, evaluate, signal);
-        await publisher.publishOwn(this.#intents.drafts(progress, messages.at(-1)), signal);
-        const rejected = await publisher.publish(publications, signal);
+        await publisher.publishOwn(this.#intents.drafts(progress, messages.at(-1)), cancelled);
+        const rejected = await (receiptOf === undefined
+          ? publisher.publish(publications, cancelled)
+          : publisher.publishWithReceipts(publications, { count: messages.length, receiptOf }, cancelled));
         metrics.count(this.name, 'copied', publications.length - rejected);
         metrics.count(this.name, 'rejected', rejected);
         metrics.count(this.name, 'returned', messages.length - arrived.length);
         metrics.count(this.name, 'filtered', arrived.length - publications.length);
-        const { position, mark } = messages.at(-1) ?? progress;
-        progress = { ...progress, position, mark };
+        const { position, mark, anchors } = messages.at(-1) ?? progress;
+        progress = { ...progress, position, mark, anchors };
         await advance(progress);
         run.succeeded();
       }
@@ -124,6 +140,8 @@ export class IncomingRoute implements Stoppable {
       signal.removeEventListener('abort', close);
       close();
       this.#setDelay(undefined);
+      const last = signal.aborted && this.#progress !== undefined ? saved.lastDrafts(this.#progress) : [];
+      await publisher.publishOwn(last, AbortSignal.timeout(saveMs));
     }
   }
 
@@ -135,7 +153,7 @@ export class IncomingRoute implements Stoppable {
   /** Whether the stream has lost this message, so that another one can get its position. */
   async #hasLost(message: Copied | undefined): Promise<boolean> {
     if (message === undefined) return false;
-    const source = await this.#ports.openSource(message);
+    const source = await this.#ports.openSource(message, this.#receipts);
     await source.close();
     return source.isRenumbered;
   }

@@ -1,4 +1,4 @@
-import { GrapevineError, type Publication, type PublishResult } from '@grapevine/client/connect.ts';
+import { GrapevineError, type PageOptions, type Publication, type PublishResult } from '@grapevine/client/connect.ts';
 import { draftSchema } from '@grapevine/shared/contracts/message.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
@@ -17,6 +17,7 @@ export class MemoryCluster {
   readonly stored = new Map<string, Publication>();
   /** Those of the route that was started last. */
   metrics = new Registry();
+  #unnamed = 0;
 
   in(topic: string): Publication[] {
     return [...this.stored.values()].filter((one) => one.topic === topic);
@@ -26,30 +27,41 @@ export class MemoryCluster {
     return this.in(topic).map(({ body }) => body);
   }
 
-  async publishAll(messages: readonly Publication[]): Promise<PublishResult[]> {
+  async publishAll(
+    messages: readonly Publication[],
+    { atomic }: { atomic?: boolean | undefined } = {},
+  ): Promise<PublishResult[]> {
     if (Buffer.byteLength(JSON.stringify(messages)) > maxRequestBytes) {
       throw new GrapevineError('PAYLOAD_TOO_LARGE', 'too large');
     }
     if (messages.some(({ topic }) => topic.endsWith('secret'))) throw new GrapevineError('FORBIDDEN', 'not allowed');
-    return messages.map((message) => {
-      if (message.body === 'refused' && !message.topic.endsWith('.dead')) {
-        return { error: new GrapevineError('SCHEMA_MISMATCH', 'not an order') };
-      }
-      const { error } = draftSchema.safeParse({ ...message, body: '' });
-      if (error !== undefined) return { error: new GrapevineError('INVALID_ARGUMENT', error.message) };
-      const id = message.idempotencyKey ?? `${this.stored.size}`;
+    const errors = messages.map(refusalOf);
+    return messages.map((message, i) => {
+      const error = atomic ? errors.find(Boolean) : errors[i];
+      if (error !== undefined) return { error };
+      const id = message.idempotencyKey ?? `${++this.#unnamed}`;
       if (!this.stored.has(id)) this.stored.set(id, message);
       return { id, idMayChange: false };
     });
+  }
+
+  /** Erases the messages of a topic, and with them their idempotency keys. */
+  erase(topic: string): void {
+    for (const [id, message] of this.stored) if (message.topic === topic) this.stored.delete(id);
   }
 
   async publish(topic: string, body: unknown, { key = 'none' } = {}): Promise<never> {
     return this.publishAll([{ topic, body, key }]) as never;
   }
 
-  async messages(topic: string): Promise<never> {
-    const newest = [...new Map(this.in(topic).map((one) => [one.key, one])).values()];
-    return { messages: newest.map((one) => ({ ...one, createdAt: new Date() })) } as never;
+  /** Returns the newest message of each key. */
+  async messages(topic: string, { last, before }: PageOptions = {}): Promise<never> {
+    const all = this.in(topic);
+    const byKey = new Map(all.map((one) => [one.key, one]));
+    const newest = all.filter((one) => byKey.get(one.key) === one).slice(0, before ? Number(before) : undefined);
+    const start = Math.max(0, newest.length - (last ?? newest.length));
+    const messages = newest.slice(start).map((one) => ({ ...one, createdAt: new Date() }));
+    return { messages, hasPreviousPage: start > 0, startCursor: String(start) } as never;
   }
 
   /** Starts the incoming route `test` to this cluster. */
@@ -59,4 +71,12 @@ export class MemoryCluster {
     const ports = { openSource, clock: systemClock, random: new SeededRandom(1), metrics, logger: recordingLog().log };
     return new IncomingRoute('test', { direction: 'in', topic, start, acks: 1 }, { ...ports, grapevine: this });
   }
+}
+
+function refusalOf(message: Publication): GrapevineError | undefined {
+  if (message.body === 'refused' && !message.topic.endsWith('.dead')) {
+    return new GrapevineError('SCHEMA_MISMATCH', 'not an order');
+  }
+  const { error } = draftSchema.safeParse({ ...message, body: '' });
+  return error && new GrapevineError('INVALID_ARGUMENT', error.message);
 }

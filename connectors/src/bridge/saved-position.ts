@@ -9,6 +9,7 @@ const progressSchema = z
     place: z.string(),
     position: z.string(),
     mark: z.string().optional(),
+    anchors: z.unknown().optional(),
     /** The name of the stream in idempotency keys. It stays when only the name changes. */
     keyPlace: z.string().optional(),
     /**
@@ -85,5 +86,10 @@ export class SavedPosition {
     this.#savedMs = nowMs;
     this.#allowedMs = Math.max(this.#allowedMs, nowMs - maxBurst * saveMs) + saveMs;
     return [{ topic: this.#topic, key, body: now }];
+  }
+
+  /** Returns the message that saves the position of a route that stops, unless `drafts` has returned it. */
+  lastDrafts(now: Progress): Publication[] {
+    return this.#saved?.position === now.position ? [] : [{ topic: this.#topic, key, body: now }];
   }
 }

@@ -1,3 +1,5 @@
+import type { Grapevine, Publication } from '@grapevine/client/connect.ts';
+
 /** Where a message is in its stream. */
 export interface Position {
   /** Such as a sequence number. A stream that has lost messages can give it to another one. */
@@ -7,6 +9,8 @@ export interface Position {
    * and where there is no message.
    */
   readonly mark?: string | undefined;
+  /** JSON that only an outbox has and reads: the last row of each server that has written to it. */
+  readonly anchors?: unknown;
 }
 
 /** A message as another system has it. */
@@ -40,6 +44,12 @@ export interface Delay {
   readonly seconds: number;
 }
 
+/** The topic with the receipts of a route. */
+export interface ReceiptTopic {
+  readonly name: string;
+  readonly grapevine: Pick<Grapevine, 'messages'>;
+}
+
 /** One connection to the system from which an incoming route copies messages. After an error, the route opens another one. */
 export interface Source {
   /** A name that no other stream has. */
@@ -58,6 +68,11 @@ export interface Source {
   next(): Promise<readonly SourceMessage[]>;
   /** Set if the last `next` returned no messages although some wait. */
   readonly delay?: Delay | undefined;
+  /**
+   * Returns the message which records that those of the last `next` from `start` to before `end` are copied. The route
+   * stores it together with them or not at all, and calls `next` only when all are stored.
+   */
+  readonly receiptOf?: (start: number, end: number) => Publication;
   /** Says that everything up to a position is in the cluster, so that the system need not keep it. */
   acknowledge?(copied: Position): void;
   /** Ends a `next` that waits. */

@@ -30,7 +30,7 @@ export function startRoute(
   ports: RoutePorts,
 ): IncomingRoute | OutgoingRoute | PatternRoute {
   if (config.direction === 'in') {
-    return new IncomingRoute(name, config, { ...ports, openSource: (start) => openSource(config, start) });
+    return new IncomingRoute(name, config, { ...ports, openSource: (...at) => openSource(config, ...at) });
   }
   const isPattern = config.topics.some((topic) => topic.endsWith('*'));
   if (!isPattern) return startOutgoing(name, config, config, ports);

@@ -3,7 +3,7 @@ import { JetStreamSource } from './nats/jetstream-source.ts';
 import { JetStreamTarget } from './nats/jetstream-target.ts';
 import { RedisSource } from './redis/redis-source.ts';
 import { RedisTarget } from './redis/redis-target.ts';
-import type { Source, Start } from './source.ts';
+import type { ReceiptTopic, Source, Start } from './source.ts';
 import type { Target } from './target.ts';
 
 /** Connects an outgoing route to its system. `since`: when the oldest message was published that may have been stored without being settled. */
@@ -14,8 +14,14 @@ export async function openTarget({ nats, redis, topics }: OutgoingConfig, since:
 }
 
 /** Connects an incoming route to its system. */
-export async function openSource({ nats, redis, postgres }: IncomingConfig, start: Start): Promise<Source> {
-  if (postgres !== undefined) return (await import('./postgres/outbox-source.ts')).OutboxSource.open(postgres, start);
+export async function openSource(
+  { nats, redis, postgres }: IncomingConfig,
+  start: Start,
+  receipts: ReceiptTopic,
+): Promise<Source> {
+  if (postgres !== undefined) {
+    return (await import('./postgres/outbox-source.ts')).OutboxSource.open(postgres, start, receipts);
+  }
   if (redis !== undefined) return RedisSource.open(redis, start);
   if (nats !== undefined) return JetStreamSource.open(nats, start);
   throw noSystem();

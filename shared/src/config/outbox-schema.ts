@@ -22,10 +22,10 @@ const url = z
     error: 'expected no password in the URL, because URLs are logged; use passwordFile',
   })
   .refine(namesUserAndDatabase, urlForm)
-  .refine((text) => ['', '?sslmode=verify-full'].includes(new URL(text).search), {
-    error: 'expected no parameter except sslmode=verify-full',
+  .refine((text) => ['', '?sslmode=verify-full', '?sslmode=require'].includes(new URL(text).search), {
+    error: 'expected no parameter except sslmode=verify-full or sslmode=require',
   })
-  .describe('postgres://user@host:port/database, with ?sslmode=verify-full for TLS.');
+  .describe('postgres://user@host:port/database, with ?sslmode=verify-full for TLS. sslmode=require means the same.');
 
 function namesUserAndDatabase(text: string): boolean {
   const { username, pathname } = new URL(text);
@@ -58,7 +58,7 @@ export const outbox = z
         'The route deletes rows that it has published once they are this old. Without it, rows stay. Higher: a larger table.',
       ),
   })
-  .refine(({ url, tls }) => tls === undefined || url.endsWith('?sslmode=verify-full'), {
+  .refine(({ url, tls }) => tls === undefined || url.includes('?sslmode='), {
     path: ['tls'],
     error: 'expected ?sslmode=verify-full in the URL, because the connection uses no TLS without it',
   });

@@ -38,4 +38,8 @@ test('the SQL and the route of the guide publish a message, and rows that the cl
   const letters = await messagesIn('bridge/shop.dead', 3);
   const ids = letters.map((letter) => letter.headers['grapevine-dead-origin'].split(':').at(-1));
   assert.deepEqual(ids.sort(), ['2', '3', '4']);
+
+  await database.query(outboxGuide.endKey);
+  await messagesIn('shop/orders/paid', 3);
+  assert.deepEqual([...(await grapevine.state('shop/orders/paid')).messages.keys()], ['4']);
 });

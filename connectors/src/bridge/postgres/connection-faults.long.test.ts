@@ -18,11 +18,16 @@ testSourceFaults(async () => {
   const { config, add } = await addOutbox(server, admin);
   return {
     address: `127.0.0.1:${server.port}`,
-    openSource: (address, start) =>
-      OutboxSource.open({ ...config, url: `postgres://postgres@${address}/postgres`, keepSeconds: 0 }, start, {
-        waitMs: 1_000,
-        timeoutMs: 3_000,
-      }),
+    openSource: (address, start, receipts) =>
+      OutboxSource.open(
+        { ...config, url: `postgres://postgres@${address}/postgres`, keepSeconds: 0 },
+        start,
+        receipts,
+        {
+          waitMs: 1_000,
+          timeoutMs: 3_000,
+        },
+      ),
     add,
   };
 });

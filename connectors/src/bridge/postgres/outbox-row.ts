@@ -1,5 +1,6 @@
 import { copyHeaders } from '../copied-headers.ts';
 import type { SourceMessage } from '../source.ts';
+import type { RowName } from './anchors.ts';
 
 /** The types that the column `body` can have, with the content type of rows that name none. */
 export const contentTypes = {
@@ -14,11 +15,10 @@ export type BodyType = keyof typeof contentTypes;
 export const maxRowBytes = 1024 * 1024 + 64 * 1024;
 
 /** A row of the outbox as the bridge reads it. */
-export interface OutboxRow {
-  readonly position: string;
+export interface OutboxRow extends RowName {
   readonly mark: string;
   readonly uuid: string;
-  readonly storedMs: number;
+  readonly storedMs: number | null;
   /** Null if the row is too large. */
   readonly content: {
     readonly subject: string | null;
@@ -27,23 +27,24 @@ export interface OutboxRow {
     /** A string with their JSON if they are not an object. */
     readonly headers: Readonly<Record<string, string>> | string | null;
   } | null;
+  /** NULL is published as an empty body, which ends its key. */
   readonly body: Uint8Array | null;
 }
 
 export function messageOf(row: OutboxRow, bodyType: BodyType): SourceMessage {
-  const { position, mark, uuid, storedMs, content, body } = row;
+  const { turn, id, mark, uuid, storedMs, content, body } = row;
   const message = {
-    position,
+    position: `${turn}:${id}`,
     mark,
     id: uuid,
-    storedMs,
+    ...(storedMs === null ? {} : { storedMs }),
     subject: content?.subject ?? '',
     body: body ?? new Uint8Array(),
   };
   if (content === null) return { ...message, headers: {}, defect: `the row has more than ${maxRowBytes} bytes` };
   const { key, contentType, headers } = content;
   const columns = {
-    [copyHeaders.contentType]: contentType ?? contentTypes[bodyType],
+    [copyHeaders.contentType]: contentType ?? contentTypes[body === null ? 'text' : bodyType],
     ...(key === null ? {} : { [copyHeaders.key]: key }),
   };
   if (typeof headers !== 'string') return { ...message, headers: { ...headers, ...columns } };

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { CertificateAuthority } from '@grapevine/test/fixtures/certificates.ts';
 import { outboxGuide } from '@grapevine/test/fixtures/outbox-guide.ts';
+import { PgBouncer } from '@grapevine/test/fixtures/pgbouncer.ts';
 import { PostgresServer } from '@grapevine/test/fixtures/postgres-server.ts';
 import { temporaryFolder } from '@grapevine/test/fixtures/temporary-folder.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
@@ -21,7 +22,7 @@ await admin.query('SELECT pg_reload_conf()');
 const times = { waitMs: 100, timeoutMs: 30_000 };
 
 function startRoute(config, cluster = new MemoryCluster(), options = {}) {
-  const route = cluster.startRoute((start) => OutboxSource.open(config, start, times), options);
+  const route = cluster.startRoute((start, receipts) => OutboxSource.open(config, start, receipts, times), options);
   return {
     cluster,
     reaches: (state) => until(`the route is ${state}`, () => route.report().then((now) => now.state === state && now)),
@@ -34,7 +35,7 @@ function startRoute(config, cluster = new MemoryCluster(), options = {}) {
 }
 
 async function open(config, ownTimes = times) {
-  const source = await OutboxSource.open(config, 'all', ownTimes);
+  const source = await OutboxSource.open(config, 'all', { name: 'receipts', grapevine: new MemoryCluster() }, ownTimes);
   return Object.assign(source, { [Symbol.asyncDispose]: () => source.close() });
 }
 
@@ -80,7 +81,7 @@ test('a commit ends the wait of an idle source, and so does closing it', async (
   await using source = await open(config, { ...times, waitMs: 3_600_000 });
   const { rows } = await admin.query('SELECT now()::text');
   const reading = source.next();
-  const idle = `SELECT FROM pg_stat_activity WHERE state = 'idle' AND query LIKE '%hasPosition%'
+  const idle = `SELECT FROM pg_stat_activity WHERE state = 'idle' AND query = 'COMMIT'
     AND query_start > $1`;
   await until(async () => (await admin.query(idle, [rows[0].now])).rowCount > 0);
   await add('one');
@@ -160,7 +161,7 @@ test('a route deletes what it has published', async () => {
   await route.copies('one', 'two');
 });
 
-test('a table that is emptied, or replaced by its dump, is read again, and nothing is stored twice', async () => {
+test('a table that is emptied, or replaced by its dump, continues, and nothing is stored twice', async () => {
   const { config, table, add } = await addOutbox(server, admin);
   await using route = startRoute(config);
   await add('one');
@@ -197,7 +198,7 @@ test('after a dump is restored in a new server, its rows come before new ones wi
   await add('three', client);
   await using route = startRoute({ ...config, url: other.url(), keepSeconds: 0 }, cluster);
   await route.copies('one', 'two', 'three');
-  await until(async () => (await bodiesIn(table, client)).join() === 'three');
+  await until(async () => (await bodiesIn(table, client)).join() === 'two,three');
 });
 
 test('after a dump is restored in a clone that is behind, the route fails until its remedy is applied', async () => {
@@ -230,6 +231,174 @@ test('after a failover to a server without the last rows, new rows with their po
   backup.writeFile('standby.signal', '');
   await backup.restart();
   await assert.rejects(open({ ...config, url: backup.url() }), /has a replica of .*; expected the primary/);
+});
+
+/** Publishes rows, stops the route, and erases their messages. */
+async function publishAndErase({ config, add }, bodies, cluster = new MemoryCluster()) {
+  for (const body of bodies) await add(body);
+  {
+    await using route = startRoute(config, cluster);
+    await route.copies(...bodies);
+  }
+  cluster.erase('copies');
+  return cluster;
+}
+
+/** Waits for the route to fail, and runs the statement that it names. */
+async function applyRemedy(route, cause) {
+  const reason = await until(async () => (await route.reaches('failing')).reason.match(cause)?.input);
+  await admin.query(/run (UPDATE .*)/.exec(reason)[1]);
+}
+
+test('erased messages stay away after an update, a rewrite and a new name of the table', async () => {
+  const outbox = await addOutbox(server, admin);
+  const { config, table, add } = outbox;
+  const cluster = await publishAndErase(outbox, ['one', 'two']);
+  await add('three');
+  await admin.query(`UPDATE ${table} SET headers = '{}'; ALTER TABLE ${table} ALTER key TYPE varchar(10);
+    ALTER TABLE ${table} RENAME TO other`);
+  await using route = startRoute({ ...config, table: 'other' }, cluster);
+  await route.copies('three');
+});
+
+test('receipts on later pages, and without a saved position, tell what an old dump has', async () => {
+  const outbox = await addOutbox(server, admin);
+  const cluster = await publishAndErase(outbox, ['in the dump']);
+  const restore = await server.dump(outbox.config.schema);
+  for (let i = 0; i < 11; i++) await publishAndErase(outbox, [`lost ${i}`], cluster);
+  cluster.erase('bridge/test');
+  await restore(server);
+  await outbox.add('new');
+  await using route = startRoute(outbox.config, cluster);
+  await route.copies('new');
+});
+
+test('a dump that is older than the receipts stops the route until its remedy is applied', async () => {
+  const outbox = await addOutbox(server, admin);
+  const cluster = await publishAndErase(outbox, ['published']);
+  await outbox.add('doubtful');
+  const restore = await server.dump(outbox.config.schema);
+  await admin.query(`DELETE FROM ${outbox.table} WHERE body = 'doubtful'`);
+  await publishAndErase(outbox, ['later'], cluster);
+  cluster.erase('bridge/test.receipts');
+  await restore(server);
+  await outbox.add('new');
+  await using route = startRoute(outbox.config, cluster);
+  await route.reaches('failing');
+  await admin.query(`DELETE FROM ${outbox.table} WHERE body = 'published'`);
+  await applyRemedy(route, /cannot tell whether the rows/);
+  await route.copies('doubtful', 'new');
+});
+
+test('an instance that is behind skips what another one has published', async () => {
+  const outbox = await addOutbox(server, admin);
+  const cluster = new MemoryCluster();
+  const behind = await OutboxSource.open(
+    outbox.config,
+    'all',
+    { name: 'bridge/test.receipts', grapevine: cluster },
+    times,
+  );
+  await publishAndErase(outbox, ['one'], cluster);
+  await outbox.add('two');
+  const [{ body }] = await until(async () => await behind.next().then((read) => read.length > 0 && read));
+  await behind.close();
+  assert.equal(body.toString(), 'two');
+});
+
+test('a position of release 0.3.0 is continued, also if its row was updated since', async () => {
+  for (const change of ['SELECT 1', `UPDATE outbox SET headers = '{}'`]) {
+    const { config, table, add } = await addOutbox(server, admin);
+    await admin.query(`ALTER TABLE ${table} ALTER body SET NOT NULL`);
+    for (const body of ['restored', 'one', 'two', 'three']) await add(body);
+    await admin.query(`UPDATE ${table} SET server = 0 WHERE body = 'restored'`);
+    const { rows } =
+      await admin.query(`SELECT turn || ':' || id AS position, md5(concat_ws(' ', server, uuid, xmin)) AS mark
+      FROM ${table} WHERE body = 'two'`);
+    const cluster = new MemoryCluster();
+    await cluster.publish(
+      'bridge/test',
+      { ...rows[0], place: `postgres:postgres/${config.schema}/outbox` },
+      { key: 'position' },
+    );
+    await admin.query(change.replace('outbox', table));
+    await using route = startRoute(config, cluster);
+    await route.copies('three');
+  }
+});
+
+test('a table without a working trigger is refused', async () => {
+  const changes = [
+    'DROP TRIGGER grapevine_outbox ON outbox',
+    'ALTER TABLE outbox DISABLE TRIGGER grapevine_outbox',
+    'ALTER TABLE outbox ENABLE REPLICA TRIGGER grapevine_outbox',
+    'CREATE OR REPLACE TRIGGER grapevine_outbox BEFORE INSERT OR UPDATE ON outbox FOR EACH ROW EXECUTE FUNCTION grapevine_outbox()',
+    'CREATE OR REPLACE FUNCTION grapevine_outbox() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RETURN NEW; END $$',
+  ];
+  for (const change of changes) {
+    const { config } = await addOutbox(server, admin);
+    await using source = await open(config);
+    await admin.query(`SET LOCAL search_path = ${config.schema}; ${change}`);
+    await assert.rejects(source.next(), /no enabled trigger .* create the trigger grapevine_outbox/, change);
+  }
+});
+
+test('rows that have bypassed the trigger stop the route, and keep their place after its remedy', async () => {
+  for (const values of ['0, 0', 'NULL, NULL', '1, NULL']) {
+    const { config, table, add } = await addOutbox(server, admin);
+    await add('one');
+    await admin.query(`ALTER TABLE ${table} ALTER server DROP NOT NULL, ALTER turn DROP NOT NULL, DISABLE TRIGGER ALL;
+      INSERT INTO ${table} (body, server, turn) VALUES ('two', ${values}); ALTER TABLE ${table} ENABLE TRIGGER ALL`);
+    await add('three');
+    await using route = startRoute({ ...config, keepSeconds: 0 });
+    await applyRemedy(route, /the trigger has not set/);
+    await route.copies('one', 'two', 'three');
+  }
+});
+
+test('published rows that are restored through the trigger, and rows without a uuid, are refused', async () => {
+  const outbox = await addOutbox(server, admin);
+  const { config, table } = outbox;
+  const cluster = await publishAndErase(outbox, ['one']);
+  await admin.query(
+    `WITH old AS (DELETE FROM ${table} RETURNING *) INSERT INTO ${table} OVERRIDING SYSTEM VALUE SELECT * FROM old`,
+  );
+  await using route = startRoute(config, cluster);
+  assert.match((await route.reaches('failing')).reason, /pg_restore --disable-triggers/);
+
+  await admin.query(`ALTER TABLE ${table} ALTER uuid DROP NOT NULL; UPDATE ${table} SET uuid = NULL`);
+  await applyRemedy(route, /rows without a uuid/);
+  await route.copies('one');
+});
+
+test('an empty key or content type counts as none, and a row without a body is an empty message', async () => {
+  const { config, table } = await addOutbox(server, admin, 'jsonb');
+  await admin.query(`INSERT INTO ${table} (key, content_type, body) VALUES ('', '', '1'), ('ended', NULL, NULL)`);
+  await using route = startRoute(config);
+  await route.copies('1', '');
+  const parts = route.cluster.in('copies').map(({ key, contentType }) => [key, contentType]);
+  assert.deepEqual(parts, [
+    [undefined, 'application/json'],
+    ['ended', 'text/plain'],
+  ]);
+});
+
+test('behind a pooler, the route leaves nothing in the session, and notices row security on a new connection', async () => {
+  await using pooler = await PgBouncer.start(server);
+  const { config, table, add } = await addOutbox(server, admin);
+  await admin.query(
+    `CREATE ROLE reader; GRANT USAGE ON SCHEMA ${config.schema} TO reader; GRANT SELECT ON ${table} TO reader`,
+  );
+  const session = `SELECT name, setting FROM pg_settings WHERE source = 'session' AND name <> 'application_name'
+    UNION ALL SELECT 'channel', pg_listening_channels()`;
+  await using route = startRoute({ ...config, url: pooler.url() });
+  await add('one');
+  await route.copies('one');
+  assert.deepEqual((await pooler.query(session)).rows, []);
+  await pooler.query('RECONNECT', 'pgbouncer');
+  await pooler.query('SET ROLE reader');
+  await admin.query(`ALTER TABLE ${table} ENABLE ROW LEVEL SECURITY`);
+  assert.match((await route.reaches('failing')).reason, /row-level security/);
 });
 
 test('names are quoted, and a table that cannot be used is reported', async () => {

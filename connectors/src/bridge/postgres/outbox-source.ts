@@ -1,15 +1,24 @@
+import { isDeepStrictEqual } from 'node:util';
+import type { Publication } from '@grapevine/client/connect.ts';
 import { pause } from '@grapevine/shared/cluster-client/pause.ts';
 import type { OutboxConfig } from '@grapevine/shared/config/outbox-schema.ts';
-import type { Delay, Position, Source, SourceMessage, Start } from '../source.ts';
-import { messageOf } from './outbox-row.ts';
-import { beginning, OutboxTable, type TableState } from './outbox-table.ts';
+import pg from 'pg';
+import type { Delay, Position, ReceiptTopic, Source, SourceMessage, Start } from '../source.ts';
+import { type Anchors, anchorOf, anchorsSchema, furthest, nextAnchor } from './anchors.ts';
+import { findPublished, type Known } from './find-published.ts';
+import { messageOf, type OutboxRow } from './outbox-row.ts';
+import { OutboxTable } from './outbox-table.ts';
+import { anchorsAt } from './position-without-anchors.ts';
 import { PostgresConnection } from './postgres-connection.ts';
+import { Receipts } from './receipts.ts';
+import { checkDefinition } from './table-definition.ts';
+import { findWaiting, type Waiting } from './waiting-rows.ts';
 
 /** In milliseconds. */
 export interface OutboxTimes {
   /** Longest wait for a notification. An idle route reads the table at this interval. */
   readonly waitMs: number;
-  /** For connecting, and for each statement. Generous, because the search for restored rows reads the whole table once. */
+  /** For connecting, and for each statement. Generous, because a position of release 0.3.0 needs the whole table once. */
   readonly timeoutMs: number;
 }
 const defaultTimes: OutboxTimes = { waitMs: 5_000, timeoutMs: 30_000 };
@@ -18,50 +27,59 @@ const defaultTimes: OutboxTimes = { waitMs: 5_000, timeoutMs: 30_000 };
 const channel = 'grapevine_outbox';
 /** Nothing announces the end of a transaction that rows wait for. The pauses between reads grow from the first to the second, in milliseconds. */
 const [minPollMs, maxPollMs] = [10, 1_000];
+/** Longest pause behind a pooler, where nothing announces a commit either, in milliseconds. */
+const pooledPollMs = 500;
+/** A busy route reads its receipts at this interval, in milliseconds, and skips what another instance has published. */
+const compareMs = 1_000;
 
-/** Reads the rows of an outbox table in order. */
+/** The position before all rows. Positions are `TURN:ID`. */
+const beginning: Position = { position: '0:0', anchors: [] };
+
+/** Reads the rows of an outbox table that have no receipt, in order. */
 export class OutboxSource implements Source {
   readonly place: string;
-  readonly start: Position;
-  /** Rows have ids, by which the cluster recognizes those that are read again. */
+  start = beginning;
+  /** Idempotency keys come from the rows' uuids, not from their positions. */
   readonly isRenumbered = false;
   delay: Delay | undefined;
   readonly #connection: PostgresConnection;
   readonly #table: OutboxTable;
+  readonly #receipts: Receipts;
   readonly #keepSeconds: number | undefined;
   readonly #waitMs: number;
-  #last: Position;
-  #copied = beginning;
+  #isListening = false;
+  /** After the last row that was read, and the `count` of its receipt. */
+  #anchors: Anchors = [];
+  #count = 0;
+  /** The rows of the last read, each with the anchors before it. */
+  #batch: { readonly row: OutboxRow; readonly before: Anchors }[] = [];
+  #copied: Anchors = [];
+  #nextCompareMs = 0;
   #nextDeleteMs = 0;
 
-  private constructor(
-    connection: PostgresConnection,
-    table: OutboxTable,
-    config: OutboxConfig,
-    start: Position,
-    waitMs: number,
-  ) {
+  private constructor(connection: PostgresConnection, config: OutboxConfig, receipts: ReceiptTopic, waitMs: number) {
     this.place = placeOf(config);
-    this.start = start;
     this.#connection = connection;
-    this.#table = table;
+    this.#table = new OutboxTable(connection, [config.schema, config.table].map(pg.escapeIdentifier).join('.'));
+    this.#receipts = new Receipts(receipts);
     this.#keepSeconds = config.keepSeconds;
     this.#waitMs = waitMs;
-    this.#last = start;
   }
 
-  /** Begins with the first row, unless the table still has the row that was copied last. */
-  static async open(config: OutboxConfig, start: Start, { waitMs, timeoutMs } = defaultTimes): Promise<OutboxSource> {
-    const connection = await PostgresConnection.open(config, timeoutMs);
+  /** Begins after the last published row that the table has. Throws if it cannot be followed safely. */
+  static async open(
+    config: OutboxConfig,
+    start: Start,
+    receipts: ReceiptTopic,
+    { waitMs, timeoutMs } = defaultTimes,
+  ): Promise<OutboxSource> {
+    const source = new OutboxSource(await PostgresConnection.open(config, timeoutMs), config, receipts, waitMs);
     try {
-      const table = await OutboxTable.open(connection, config);
-      await connection.query(`LISTEN ${channel}`);
-      const isOwn = typeof start === 'object' && 'place' in start && start.place === placeOf(config);
-      const saved = isOwn ? { position: start.position, mark: start.mark } : beginning;
-      const first = (await table.stateAt(saved)).hasPosition ? saved : beginning;
-      return new OutboxSource(connection, table, config, first, waitMs);
+      await source.#inSnapshot(() => source.#resume(start));
+      source.#isListening = await source.#connection.listen(channel);
+      return source;
     } catch (error) {
-      connection.close();
+      await source.close();
       throw error;
     }
   }
@@ -69,55 +87,99 @@ export class OutboxSource implements Source {
   async next(): Promise<readonly SourceMessage[]> {
     await this.#deleteCopied();
     const endMs = performance.now() + this.#waitMs;
-    let waitedBefore = false;
-    for (let pollMs = this.delay ? maxPollMs : minPollMs; ; pollMs = Math.min(2 * pollMs, maxPollMs)) {
+    for (let pollMs = this.delay ? maxPollMs : minPollMs, waitedBefore = false; ; pollMs *= 2) {
       // Before the read, so that a commit during it ends the pause.
       const wakeUp = this.#connection.nextWakeUp();
-      const messages = await this.#read();
-      if (messages.length > 0) {
-        this.delay = undefined;
-        return messages;
-      }
-      const delay = await this.#findDelay();
-      if (performance.now() >= endMs) {
-        // Seen once, it can be a row that has committed between the two statements.
+      const { messages = [], delay } = await this.#inSnapshot(() => this.#read());
+      if (messages.length > 0 || performance.now() >= endMs) {
+        // Seen once, it can be a transaction of some milliseconds.
         this.delay = waitedBefore ? delay : undefined;
-        return [];
+        return messages;
       }
       waitedBefore = delay !== undefined;
       // While rows wait, notifications are ignored: each further commit would cause a read that finds nothing.
-      if (waitedBefore) await pause(pollMs, this.#connection.ended);
-      else await pause(Math.ceil(endMs - performance.now()) + 1, wakeUp);
+      if (waitedBefore) await pause(Math.min(pollMs, maxPollMs), this.#connection.ended);
+      else if (this.#isListening) await pause(Math.ceil(endMs - performance.now()) + 1, wakeUp);
+      else await pause(Math.min(pollMs, pooledPollMs), this.#connection.ended);
     }
   }
 
-  acknowledge(copied: Position): void {
-    this.#copied = copied;
+  readonly receiptOf = (start: number, end: number): Publication => {
+    const part = this.#batch.slice(start, end);
+    const rows = part.map(({ row }) => row);
+    return this.#receipts.draft(this.#count - this.#batch.length + end, part[0]?.before ?? [], rows);
+  };
+
+  acknowledge({ anchors }: Position): void {
+    this.#copied = anchorsSchema.parse(anchors);
   }
 
   async close(): Promise<void> {
     this.#connection.close();
   }
 
-  async #read(): Promise<SourceMessage[]> {
-    const rows = await this.#table.rowsAfter(this.#last);
-    const { position, mark } = rows.at(-1) ?? this.#last;
-    this.#last = { position, mark };
-    return rows.map((row) => messageOf(row, this.#table.bodyType));
+  /** All statements of `work` see the same table, so that a failover or restore cannot come between check and read. */
+  #inSnapshot<Result>(work: () => Promise<Result>): Promise<Result> {
+    return this.#connection.transaction('REPEATABLE READ, READ ONLY', this.#table.name, work);
   }
 
-  /** Finds out why a read has returned nothing. Throws if the table does not continue from the last row. */
-  async #findDelay(): Promise<Delay | undefined> {
-    const state = await this.#table.stateAt(this.#last);
-    if (state.hasPosition) return delayOf(state);
-    throw new Error(
-      `${this.#table.name} was restored or replaced, or the row that was read last was changed or deleted`,
-    );
+  async #resume(start: Start): Promise<void> {
+    await checkDefinition(this.#connection, this.#table.name);
+    const saved = typeof start === 'object' && 'place' in start ? start : undefined;
+    let known: Known = { anchors: [] };
+    // Anchors stay valid when the table or the database gets another name.
+    if (saved?.anchors !== undefined) known = { anchors: anchorsSchema.parse(saved.anchors) };
+    else if (saved?.place === this.place) known = await anchorsAt(this.#connection, this.#table.name, saved);
+    await this.#compareWithReceipts(known);
+    await this.#findWaiting();
+    const anchors = this.#anchors;
+    const isBehind =
+      known.doubtful !== undefined || furthest([...anchors, ...known.anchors]).some((one) => !anchors.includes(one));
+    const { turn = '0', id = '0' } = anchors.at(-1) ?? {};
+    const { position, mark } = saved === undefined || isBehind ? { position: `${turn}:${id}`, mark: undefined } : saved;
+    this.start = { position, mark, anchors };
+  }
+
+  async #read(): Promise<{ readonly messages?: SourceMessage[]; readonly delay?: Delay | undefined }> {
+    const bodyType = await checkDefinition(this.#connection, this.#table.name);
+    let waiting = await this.#findWaiting();
+    // Before the first batch too: a second restore can bring back published rows, and leave the anchors as they are.
+    const isCompared = waiting !== undefined && !waiting.delay && performance.now() >= this.#nextCompareMs;
+    if (isCompared && (await this.#compareWithReceipts({ anchors: this.#anchors })))
+      waiting = await this.#findWaiting();
+    if (waiting === undefined || waiting.delay) return { delay: waiting?.delay };
+    if (isCompared) this.#nextCompareMs = performance.now() + compareMs;
+    const rows = await this.#table.read(waiting, this.#anchors, bodyType);
+    this.#count += rows.length;
+    this.#batch = [];
+    const messages = rows.map((row) => {
+      const before = this.#anchors;
+      this.#batch.push({ row, before });
+      this.#anchors = furthest([...before, nextAnchor(anchorOf(before, row.server), row)]);
+      return { ...messageOf(row, bodyType), anchors: this.#anchors };
+    });
+    return { messages };
+  }
+
+  #findWaiting(): Promise<Waiting | undefined> {
+    return findWaiting(this.#connection, this.#table.name, this.#anchors);
+  }
+
+  /** Returns whether the anchors have changed. */
+  async #compareWithReceipts(known: Known): Promise<boolean> {
+    const pages = this.#receipts.newestFirst(this.#connection.ended);
+    const { anchors, count } = await findPublished(this.#connection, this.#table.name, known, pages);
+    const hasChanged = !isDeepStrictEqual(anchors, this.#anchors);
+    this.#anchors = anchors;
+    this.#count = count;
+    return hasChanged;
   }
 
   async #deleteCopied(): Promise<void> {
-    if (this.#keepSeconds === undefined || performance.now() < this.#nextDeleteMs) return;
-    const hasMore = await this.#table.deleteBefore(this.#copied, this.#keepSeconds);
+    const keepSeconds = this.#keepSeconds;
+    if (keepSeconds === undefined || performance.now() < this.#nextDeleteMs) return;
+    const remove = (): Promise<boolean> => this.#table.deleteBefore(this.#copied, keepSeconds);
+    const hasMore = await this.#connection.transaction('READ COMMITTED', this.#table.name, remove);
     if (!hasMore) this.#nextDeleteMs = performance.now() + this.#waitMs;
   }
 }
@@ -125,10 +187,4 @@ export class OutboxSource implements Source {
 /** Does not name the server, which changes with a failover. */
 function placeOf({ url, schema, table }: OutboxConfig): string {
   return `postgres:${new URL(url).pathname.slice(1)}/${encodeURIComponent(schema)}/${encodeURIComponent(table)}`;
-}
-
-function delayOf({ waitingSeconds: seconds, transaction, pid }: TableState): Delay | undefined {
-  if (seconds === null) return undefined;
-  const owner = pid === null ? '' : ` (pid ${pid})`;
-  return { seconds, reason: `rows wait for the end of transaction ${transaction}${owner} in PostgreSQL` };
 }

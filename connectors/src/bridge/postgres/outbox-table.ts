@@ -1,86 +1,39 @@
-/**
- * The statements for the table of docs/postgres-outbox.md.
- *
- * Rows are read in the order of `turn` and `id`. A row's turn is at least the id of its transaction, so no row can appear any more below the
- * *horizon*, the id of the oldest transaction in progress. Transaction ids mean nothing on another server: rows that were *restored* from one
- * count as turn 0.
- */
-import type { OutboxConfig } from '@grapevine/shared/config/outbox-schema.ts';
-import pg from 'pg';
-import { maxBatch, type Position } from '../source.ts';
-import { type BodyType, contentTypes, maxRowBytes, type OutboxRow } from './outbox-row.ts';
+import { maxBatch } from '../source.ts';
+import { type Anchors, anchorOf, anchorsTable, hasAnchor, hashOfRow } from './anchors.ts';
+import { type BodyType, maxRowBytes, type OutboxRow } from './outbox-row.ts';
+import { markOfRow } from './position-without-anchors.ts';
 import type { PostgresConnection } from './postgres-connection.ts';
-
-/** The position before all rows. Positions are `TURN:ID`. */
-export const beginning: Position = { position: '0:0' };
+import { firstTurn, horizon, thisServer } from './turns.ts';
+import type { Waiting } from './waiting-rows.ts';
 
 /** A batch ends with the row that exceeds this size. */
 const maxBatchBytes = 4 * 1024 * 1024;
 /** Rows that one statement deletes: few enough to take milliseconds. */
 const maxDeleted = 5_000;
 
-const thisServer = '(SELECT system_identifier FROM pg_control_system())';
-const horizon = 'pg_snapshot_xmin(pg_current_snapshot())::text::bigint';
-/** A restore writes each row again, so that the system column `xmin` changes although the content is the same. */
-const markOfRow = `md5(concat_ws(' ', ${thisServer}, uuid, xmin))`;
-
-/** What the table has at and after a position. */
-export interface TableState {
-  /** Whether the row at the position is still the one that was read there. If so, all rows before it were read too. */
-  readonly hasPosition: boolean;
-  /** The age of the next row, whether it is below the horizon or not; null if there is none. */
-  readonly waitingSeconds: number | null;
-  /** The oldest transaction in progress, and its server process, which a prepared transaction does not have. */
-  readonly transaction: string;
-  readonly pid: number | null;
-}
-
+/** Reads and deletes the rows of the table of docs/postgres-outbox.md. */
 export class OutboxTable {
   /** With its schema, and quoted. */
   readonly name: string;
-  readonly bodyType: BodyType;
   readonly #connection: PostgresConnection;
   /** Follows the size of recent rows, because the server converts all that a statement selects, also those that do not fit. */
   #batchRows = maxBatch;
 
-  private constructor(connection: PostgresConnection, name: string, bodyType: BodyType) {
+  constructor(connection: PostgresConnection, name: string) {
     this.name = name;
-    this.bodyType = bodyType;
     this.#connection = connection;
   }
 
-  /** Throws if the table does not exist, or cannot be read safely. */
-  static async open(connection: PostgresConnection, { schema, table }: OutboxConfig): Promise<OutboxTable> {
-    const name = [schema, table].map(pg.escapeIdentifier).join('.');
-    const [found] = await connection.query<{ type: string; encoding: string; isReplica: boolean }>(
-      `SELECT atttypid::regtype::text AS type, current_setting('server_encoding') AS encoding,
-              pg_is_in_recovery() OR EXISTS (SELECT FROM pg_subscription_rel WHERE srrelid = attrelid) AS "isReplica"
-       FROM pg_attribute WHERE attrelid = $1::regclass AND attname = 'body'`,
-      [name],
-    );
-    if (found === undefined || !isBodyType(found.type)) {
-      throw new Error(
-        `expected a column body in ${name} with one of the types ${Object.keys(contentTypes).join(', ')}`,
-      );
-    }
-    // In other encodings, one character can make a whole statement fail.
-    if (found.encoding !== 'UTF8') throw new Error(`expected a database in UTF8, found ${found.encoding}`);
-    if (found.isReplica) throw new Error(`${connection.address} has a replica of ${name}; expected the primary`);
-    return new OutboxTable(connection, name, found.type);
-  }
-
-  /** Returns the next rows below the horizon; none if the table does not have the position. */
-  async rowsAfter(at: Position): Promise<OutboxRow[]> {
-    const columns = `id, uuid, xmin, created_at, subject, key, content_type, headers,
-      ${this.bodyType === 'bytea' ? 'body' : `convert_to(body::text, 'UTF8')`} AS body`;
+  /** Returns the next rows of one server, at least one. Call it in the transaction that has found `waiting`. */
+  async read({ server, untilId }: Waiting, anchors: Anchors, bodyType: BodyType): Promise<OutboxRow[]> {
+    const { turn = '0', id = '0' } = anchorOf(anchors, server) ?? {};
     const rows = await this.#connection.query<OutboxRow & { bytes: number }>(
       `WITH next AS (
-         (SELECT 0 AS turn, ${columns} FROM ${this.name}
-          WHERE $1::bigint = 0 AND server <> ${thisServer} AND id > $2::bigint ORDER BY id LIMIT $4)
-         UNION ALL
-         (SELECT turn, ${columns} FROM ${this.name}
-          WHERE server = ${thisServer} AND (turn, id) > ($1, $2) AND turn < (SELECT ${horizon})
-          ORDER BY turn, id LIMIT $4)
+         SELECT server, turn, id, uuid, xmin, created_at, subject, key, content_type, headers::jsonb,
+                ${bodyType === 'bytea' ? 'body' : `convert_to(body::text, 'UTF8')`} AS body
+         FROM ${this.name}
+         WHERE server = $1::bigint AND (turn, id) > ($2::bigint, $3::bigint)
+           AND turn < (SELECT CASE WHEN $1 = ${thisServer} THEN ${horizon} ELSE 9223372036854775807 END)
          ORDER BY turn, id LIMIT $4
        ), sized AS (
          SELECT *, sum(least(bytes, ${maxRowBytes})) OVER (ORDER BY turn, id) - least(bytes, ${maxRowBytes}) AS bytes_before
@@ -88,67 +41,44 @@ export class OutboxTable {
            SELECT coalesce(octet_length(body), 0)::bigint + octet_length(concat(subject, key, content_type, headers)) AS bytes
          ) size
        )
-       SELECT turn || ':' || id AS position, ${markOfRow} AS mark, uuid, bytes::float,
-              floor(extract(epoch FROM created_at) * 1000)::float AS "storedMs",
+       SELECT server::text, turn::text, id::text, ${hashOfRow} AS hash, ${markOfRow} AS mark, uuid, bytes::float,
+              CASE WHEN isfinite(created_at) THEN floor(extract(epoch FROM created_at) * 1000)::float END AS "storedMs",
               CASE WHEN bytes <= ${maxRowBytes} THEN body END AS body,
               CASE WHEN bytes <= ${maxRowBytes} THEN json_build_object(
-                'subject', subject, 'key', key, 'contentType', content_type,
+                'subject', subject, 'key', nullif(key::text, ''), 'contentType', nullif(content_type, ''),
                 'headers', CASE jsonb_typeof(headers)
                   WHEN 'object' THEN (SELECT json_object_agg(lower(name), value)
                                       FROM jsonb_each_text(headers) header (name, value) WHERE value IS NOT NULL)
                   ELSE to_json(nullif(headers::text, 'null')) END
               ) END AS content
-       FROM sized WHERE bytes_before < ${maxBatchBytes} AND ${this.#hasPosition} ORDER BY turn, id`,
-      [...valuesOf(at), this.#batchRows],
+       FROM sized WHERE bytes_before < ${maxBatchBytes} ORDER BY sized.turn, sized.id`,
+      [server, turn, id, this.#batchRows],
     );
     const bytes = rows.reduce((sum, row) => sum + row.bytes, 0);
     if (bytes > 0) this.#batchRows = Math.min(maxBatch, Math.ceil((rows.length * maxBatchBytes) / bytes));
-    return rows;
-  }
-
-  /** Throws if rows have turns that this server has not reached: they would wait, and new rows would overtake them. */
-  async stateAt(at: Position): Promise<TableState> {
-    const rowsOfServer = `${this.name} WHERE server = ${thisServer}`;
-    const [state] = await this.#connection.query<TableState & { isAhead: boolean | null }>(
-      `SELECT ${this.#hasPosition} AS "hasPosition", ${horizon} AS transaction,
-              (SELECT extract(epoch FROM now() - created_at)::float FROM ${rowsOfServer} AND (turn, id) > ($1, $2)
-               ORDER BY turn, id LIMIT 1) AS "waitingSeconds",
-              (SELECT min(pid) FROM pg_stat_activity
-               WHERE backend_xid::text::bigint = ${horizon} % 4294967296) AS pid,
-              (SELECT max(turn) FROM ${rowsOfServer}) >= pg_snapshot_xmax(pg_current_snapshot())::text::bigint AS "isAhead"`,
-      valuesOf(at),
-    );
-    if (state !== undefined && state.isAhead !== true) return state;
-    throw new Error(`rows were restored from a clone of this server; run UPDATE ${this.name} SET server = 0`);
+    if (rows.some(({ hash }) => hash === null)) {
+      throw new Error(
+        `${this.name} has rows without a uuid; give the column the default gen_random_uuid(), and run ` +
+          `UPDATE ${this.name} SET uuid = DEFAULT WHERE uuid IS NULL`,
+      );
+    }
+    const end = rows.findIndex((row, i) => i > 0 && untilId !== undefined && BigInt(row.id) > BigInt(untilId));
+    return end === -1 ? rows : rows.slice(0, end);
   }
 
   /**
-   * Deletes some of the rows before a position that are older than `keepSeconds`; none if the table does not have the position. Returns whether
+   * Deletes some of the rows before anchors that the table has, if they are older than `keepSeconds`. Returns whether
    * there may be more.
    */
-  async deleteBefore(at: Position, keepSeconds: number): Promise<boolean> {
+  async deleteBefore(anchors: Anchors, keepSeconds: number): Promise<boolean> {
     const deleted = await this.#connection.query(
-      `DELETE FROM ${this.name}
-       WHERE id = ANY (ARRAY(SELECT id FROM ${this.name} ORDER BY id LIMIT ${maxDeleted}))
-         AND (CASE WHEN server = ${thisServer} THEN turn ELSE 0 END, id) < ($1::bigint, $2::bigint)
-         AND created_at < now() - make_interval(secs => $4) AND ${this.#hasPosition}
-       RETURNING id`,
-      [...valuesOf(at), keepSeconds],
+      `DELETE FROM ${this.name} old USING ${anchorsTable}
+       WHERE old.id = ANY (ARRAY(SELECT id FROM ${this.name} ORDER BY id LIMIT ${maxDeleted}))
+         AND old.server = anchor.server AND (old.turn, old.id) < (anchor.turn, anchor.id) AND old.id <= anchor."maxId"
+         AND old.turn >= ${firstTurn} AND old.created_at < now() - make_interval(secs => $2) AND ${hasAnchor(this.name)}
+       RETURNING old.id`,
+      [JSON.stringify(anchors), keepSeconds],
     );
     return deleted.length > 0;
   }
-
-  /** A condition on `valuesOf` a position. As a part of another statement, it sees the same table as that. */
-  get #hasPosition(): string {
-    return `(($1::bigint, $2::bigint) = (0, 0) OR EXISTS (SELECT FROM ${this.name} WHERE id = $2 AND ${markOfRow} = $3))`;
-  }
-}
-
-/** `$1` is the turn, `$2` the id, and `$3` the mark. */
-function valuesOf({ position, mark }: Position): unknown[] {
-  return [...position.split(':'), mark];
-}
-
-function isBodyType(type: string): type is BodyType {
-  return Object.hasOwn(contentTypes, type);
 }

@@ -21,7 +21,7 @@ export async function addOutbox(
 ): Promise<TestOutbox> {
   const schema = `schema_${++count}`;
   const table = `${schema}.outbox`;
-  const definition = outboxGuide.table.replace('jsonb NOT NULL', `${bodyType} NOT NULL`);
+  const definition = outboxGuide.table.replace('jsonb', bodyType);
   await admin.query(`CREATE SCHEMA ${schema}; SET LOCAL search_path = ${schema}; ${definition}`);
   return {
     config: { url: server.url(), schema, table: 'outbox' },

@@ -6,14 +6,18 @@ import pg from 'pg';
 
 const defaultPort = 5_432;
 
+type TransactionMode = 'REPEATABLE READ, READ ONLY' | 'READ COMMITTED';
+
 /** One connection to PostgreSQL. It is not opened again, because the primary, passwords and certificates may have changed. */
 export class PostgresConnection {
   readonly #client: pg.Client;
+  readonly #timeoutMs: number;
   #wakeUp = new AbortController();
   readonly #ending = new AbortController();
 
-  private constructor(client: pg.Client) {
+  private constructor(client: pg.Client, timeoutMs: number) {
     this.#client = client;
+    this.#timeoutMs = timeoutMs;
     client.on('notification', () => this.#wakeUp.abort());
     client.on('error', (error) => this.#end(error));
   }
@@ -26,14 +30,8 @@ export class PostgresConnection {
       connectionTimeoutMillis: timeoutMs,
       query_timeout: timeoutMs,
     });
-    const connection = new PostgresConnection(client);
+    const connection = new PostgresConnection(client, timeoutMs);
     await client.connect().catch((error: Error) => connection.#fail(error));
-    // The server does not notice that a client has given up while a statement waits for a lock. Without row security, a policy
-    // causes an error instead of hiding rows.
-    await connection.query(
-      `SELECT set_config('statement_timeout', $1, false), set_config('row_security', 'off', false)`,
-      [timeoutMs],
-    );
     return connection;
   }
 
@@ -52,6 +50,37 @@ export class PostgresConnection {
   async query<Row extends object>(text: string, values: readonly unknown[] = []): Promise<Row[]> {
     const { rows } = await this.#client.query<Row>(text, [...values]).catch((error: Error) => this.#fail(error));
     return rows;
+  }
+
+  /**
+   * Runs `work` in a transaction in which `table` cannot be altered or replaced. Settings last only as long, because
+   * a pooler gives the session to other clients afterwards. If `work` throws, the caller must close the connection.
+   */
+  async transaction<Result>(mode: TransactionMode, table: string, work: () => Promise<Result>): Promise<Result> {
+    // - The server does not notice that a client has given up while a statement waits for a lock.
+    // - Without row security, a policy causes an error instead of hiding rows.
+    // - Compiling a statement would take longer than running it.
+    // - The lock comes before the snapshot, in which a table that is rewritten later would be empty.
+    await this.query(`BEGIN ISOLATION LEVEL ${mode};
+      SET LOCAL statement_timeout = ${this.#timeoutMs};
+      SET LOCAL idle_in_transaction_session_timeout = ${this.#timeoutMs};
+      SET LOCAL row_security = off;
+      SET LOCAL jit = off;
+      LOCK TABLE ${table} IN ACCESS SHARE MODE`);
+    const result = await work();
+    await this.query('COMMIT');
+    return result;
+  }
+
+  /**
+   * Returns whether notifications of the channel will arrive. Behind a pooler, which announces another process id than
+   * the server has, it does not listen: other clients would get them.
+   */
+  async listen(channel: string): Promise<boolean> {
+    const [server] = await this.query<{ pid: number }>('SELECT pg_backend_pid() AS pid');
+    const isDirect = 'processID' in this.#client && this.#client.processID === server?.pid;
+    if (isDirect) await this.query(`LISTEN ${channel}`);
+    return isDirect;
   }
 
   /** Returns a signal that the next notification aborts, and so does the end of the connection. Replaces the previous signal. */
@@ -93,6 +122,7 @@ async function serverOptions({ url, password, passwordFile, tls = {} }: OutboxCo
     user: decodeURIComponent(username),
     database: decodeURIComponent(pathname.slice(1)),
     password: () => current || Promise.reject(new Error('the server requires a password; set passwordFile')),
+    // `require` checks the certificate too.
     // Without `host`, the certificate of an IP address would be checked for the name localhost.
     ssl: searchParams.has('sslmode') && { host, ...(await readClientCertificates(tls)) },
   };
