@@ -144,13 +144,13 @@ function requireContent(name: string, value: unknown): unknown {
   return value;
 }
 
-function notJson(value: unknown, name: string): TypeError {
+export function notJson(value: unknown, name: string): TypeError {
   const place = name === '' ? '' : ` in ${JSON.stringify(name)}`;
   return new TypeError(`Expected a body that JSON can represent, found ${kindOf(value)}${place}.`);
 }
 
 /** Such as `Promise`. The same for objects of other windows. */
-function kindOf(value: unknown): string {
+export function kindOf(value: unknown): string {
   return Object.prototype.toString.call(value).slice('[object '.length, -1);
 }
 

@@ -18,13 +18,14 @@ export class CancellationWatch {
   readonly #group: string;
   /** Oldest first. */
   readonly #running = new Map<Job, AbortController>();
-  readonly #stop = new AbortController();
+  readonly #ended: AbortSignal;
   #isWatching = false;
   #after = '0';
 
-  constructor(api: Api, group: string) {
+  constructor(api: Api, group: string, ended: AbortSignal) {
     this.#api = api;
     this.#group = group;
+    this.#ended = ended;
   }
 
   add(job: Job, abort: AbortController): void {
@@ -37,14 +38,10 @@ export class CancellationWatch {
     this.#running.delete(job);
   }
 
-  stop(): void {
-    this.#stop.abort();
-  }
-
   async #watch(): Promise<void> {
     this.#isWatching = true;
     for (let [oldest] = this.#running.keys(); oldest !== undefined; [oldest] = this.#running.keys()) {
-      await pause(shortJobMs, this.#stop.signal);
+      await pause(shortJobMs, this.#ended);
       while (this.#running.has(oldest)) await this.#poll();
     }
     this.#isWatching = false;
@@ -61,13 +58,13 @@ export class CancellationWatch {
       }
     }
     // Servers of release 0.2.0 respond immediately.
-    if (cancellations.length === 0) await pause(Math.max(0, Math.min(waitMs, endMs - Date.now())), this.#stop.signal);
+    if (cancellations.length === 0) await pause(Math.max(0, Math.min(waitMs, endMs - Date.now())), this.#ended);
   }
 
   /** Errors do not end the worker: a cancelled job also loses its lease at the next extension. */
   async #next(): Promise<readonly Cancellation[]> {
     const body = { group: this.#group, after: this.#after, waitMs };
-    const options = { signal: this.#stop.signal, retryForMs: waitMs, isLongPoll: true };
+    const options = { signal: this.#ended, retryForMs: waitMs, isLongPoll: true };
     try {
       const response = await callQueues(this.#api, 'WaitForCancellations', body, options);
       return (response as { cancellations?: Cancellation[] }).cancellations ?? [];

@@ -1,4 +1,4 @@
-import type { Api, CallOptions } from '../transport/api.ts';
+import type { Api } from '../transport/api.ts';
 import { callQueues, jobsPerCall } from './queue-call.ts';
 
 interface Lease {
@@ -9,21 +9,29 @@ interface Lease {
   expiry: ReturnType<typeof setTimeout> | undefined;
 }
 
+interface Extended {
+  /** The remaining time of each lease. */
+  readonly leaseMs: readonly number[];
+}
+
 /** Extends the leases of a worker's jobs until they are settled, and tells each job if its lease has ended. */
 export class HeldLeases {
   readonly #api: Api;
   readonly #group: string;
   /** By receipt. */
   readonly #leases = new Map<string, Lease>();
-  readonly #stop = new AbortController();
+  readonly #ended: AbortSignal;
   #next: ReturnType<typeof setTimeout> | undefined;
   /** The numbers of the last call, and of the last one whose response was used. */
   #sent = 0;
   #used = 0;
 
-  constructor(api: Api, group: string) {
+  /** Abort `ended` after the last lease was deleted. */
+  constructor(api: Api, group: string, ended: AbortSignal) {
     this.#api = api;
     this.#group = group;
+    this.#ended = ended;
+    ended.addEventListener('abort', () => clearTimeout(this.#next));
   }
 
   get size(): number {
@@ -51,12 +59,6 @@ export class HeldLeases {
     this.#leases.delete(receipt);
   }
 
-  /** Call this after the last lease was deleted. */
-  stop(): void {
-    this.#stop.abort();
-    clearTimeout(this.#next);
-  }
-
   #extendAfter(ms: number, everyMs: number): void {
     clearTimeout(this.#next);
     this.#next = this.#leases.size === 0 ? undefined : setTimeout(() => void this.#extend(everyMs), ms);
@@ -68,11 +70,14 @@ export class HeldLeases {
     if (this.#leases.size === 0) return;
     const call = ++this.#sent;
     const receipts = [...this.#leases.keys()];
-    const parts: string[][] = [];
-    for (let at = 0; at < receipts.length; at += jobsPerCall) parts.push(receipts.slice(at, at + jobsPerCall));
+    const options = { signal: this.#ended, retryForMs: everyMs / 2 };
+    const calls = [];
+    for (let at = 0; at < receipts.length; at += jobsPerCall) {
+      const body = { group: this.#group, receipts: receipts.slice(at, at + jobsPerCall) };
+      calls.push(callQueues(this.#api, 'Extend', body, options) as Promise<Extended>);
+    }
     try {
-      const options = { signal: this.#stop.signal, retryForMs: everyMs / 2 };
-      const leaseMs = (await Promise.all(parts.map((part) => this.#extendPart(part, options)))).flat();
+      const leaseMs = (await Promise.all(calls)).flatMap((response) => response.leaseMs);
       if (call < this.#used) return;
       this.#used = call;
       for (const [i, receipt] of receipts.entries()) this.#renew(receipt, leaseMs[i] ?? 0);
@@ -80,12 +85,6 @@ export class HeldLeases {
     } catch {
       // The next call may succeed before the leases end.
     }
-  }
-
-  /** Returns the remaining time of each lease. */
-  async #extendPart(receipts: readonly string[], options: CallOptions): Promise<readonly number[]> {
-    const response = await callQueues(this.#api, 'Extend', { group: this.#group, receipts }, options);
-    return (response as { leaseMs: readonly number[] }).leaseMs;
   }
 
   #renew(receipt: string, leaseMs: number): void {

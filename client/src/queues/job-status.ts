@@ -40,10 +40,10 @@ export function statusFrom<Result, Progress>(
     state,
     attempts,
     why: why ?? undefined,
-    until: until === null ? undefined : new Date(until),
+    until: until ? new Date(until) : undefined,
     reason: reason ?? undefined,
-    progress: progress === null ? undefined : JSON.parse(progress),
-    result: result === null ? undefined : JSON.parse(result),
+    progress: progress ? JSON.parse(progress) : undefined,
+    result: result ? JSON.parse(result) : undefined,
   };
 }
 

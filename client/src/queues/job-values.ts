@@ -1,4 +1,5 @@
 /** The results and the progress of jobs, as the API takes them: JSON of a limited size. */
+import { isBlob, kindOf, notJson } from '../message.ts';
 import { JobRejected } from './job.ts';
 
 const maxResultBytes = 64 * 1024;
@@ -19,9 +20,15 @@ export function progressText(value: unknown): string {
 }
 
 function jsonOf(value: unknown, maxBytes: number): string {
-  const text: string | undefined = JSON.stringify(value);
-  if (text === undefined) throw new TypeError(`expected a value that JSON can represent, found ${typeof value}`);
+  const text: string | undefined = JSON.stringify(value, refuseBytes);
+  if (text === undefined) throw notJson(value, '');
   const bytes = new TextEncoder().encode(text).length;
   if (bytes > maxBytes) throw new RangeError(`found ${bytes} bytes of JSON, expected at most ${maxBytes}`);
   return text;
+}
+
+/** `JSON.stringify` makes `{}` of a file, and an object with a number for each byte of a `Uint8Array`. */
+function refuseBytes(name: string, value: unknown): unknown {
+  if (ArrayBuffer.isView(value) || isBlob(value) || kindOf(value) === 'ArrayBuffer') throw notJson(value, name);
+  return value;
 }

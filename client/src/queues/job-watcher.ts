@@ -41,7 +41,7 @@ export class JobWatcher {
 
   /** Yields the status of a job and its changes, up to a final one. Throws the reason of `signal`, and errors that a retry cannot solve. */
   async *watch(group: string, id: string, signal: AbortSignal | undefined): AsyncGenerator<JobStatusData, void> {
-    for (const one of [this.#closed, signal]) if (one?.aborted === true) throw reasonOf(one);
+    for (const one of [this.#closed, signal]) if (one?.aborted) throw reasonOf(one);
     const unread: JobStatusData[] = [];
     let failure: { readonly error: unknown } | undefined;
     let wake = (): void => undefined;

@@ -62,8 +62,7 @@ async function release(api: Api, group: string, jobs: readonly JobData[]): Promi
 
 /** Releases the jobs of a request whose response was not received. Never rejects: servers of release 0.2.0 lack this method. */
 async function abandon(api: Api, group: string, leaseRequest: string): Promise<void> {
-  const call = new AbortController();
-  const timer = setTimeout(() => call.abort(), abandonMs);
-  await callQueues(api, 'Abandon', { group, leaseRequest }, { signal: call.signal, retryForMs: 0 }).catch(() => {});
-  clearTimeout(timer);
+  await callQueues(api, 'Abandon', { group, leaseRequest }, { retryForMs: 0, timeoutMs: abandonMs }).catch(
+    () => undefined,
+  );
 }

@@ -1,41 +1,44 @@
 import type { Api } from '../transport/api.ts';
+import { pause } from '../transport/retry.ts';
 import { callQueues, jobsPerCall } from './queue-call.ts';
 
 /** Time between two calls, in milliseconds. Each counts for the rate limit, which the worker needs for its settlements. */
 const everyMs = 250;
 /** How long a job waits for a call at most, in milliseconds. */
 const timeoutMs = 2_000;
+/** Time between two pauses of a millisecond, in milliseconds: they slow a job down by a few percent. */
+const yieldMs = 50;
 
 /** Sends the latest progress of a worker's jobs, for all of them in one call. Progress is not stored, so a call that fails is not retried. */
 export class ProgressReports {
   readonly #api: Api;
   readonly #group: string;
+  readonly #ended: AbortSignal;
   /** By receipt. */
   readonly #unsent = new Map<string, string>();
   #isBusy = false;
-  #timer: ReturnType<typeof setTimeout> | undefined;
-  #isStopped = false;
+  #yieldAtMs = 0;
 
-  constructor(api: Api, group: string) {
+  constructor(api: Api, group: string, ended: AbortSignal) {
     this.#api = api;
     this.#group = group;
+    this.#ended = ended;
   }
 
-  /** Resolves when it was sent, or at once if it has to wait for the next call. Never rejects. */
+  /** Resolves when it was sent, or soon if it has to wait for the next call. Never rejects. */
   async add(receipt: string, progress: string): Promise<void> {
-    if (this.#isStopped) return;
+    if (this.#ended.aborted) return;
     this.#unsent.set(receipt, progress);
     if (!this.#isBusy) await this.#send();
+    // A job that awaits nothing else would keep timers and responses from running: its lease would end.
+    if (Date.now() < this.#yieldAtMs) return;
+    await pause(1);
+    this.#yieldAtMs = Date.now() + yieldMs;
   }
 
   /** The job has ended. */
   delete(receipt: string): void {
     this.#unsent.delete(receipt);
-  }
-
-  stop(): void {
-    this.#isStopped = true;
-    clearTimeout(this.#timer);
   }
 
   async #send(): Promise<void> {
@@ -45,6 +48,9 @@ export class ProgressReports {
     if (!this.#isBusy) return;
     const body = { group: this.#group, reports };
     await callQueues(this.#api, 'ReportProgress', body, { retryForMs: 0, timeoutMs }).catch(() => undefined);
-    if (!this.#isStopped) this.#timer = setTimeout(() => void this.#send(), everyMs);
+    // It rejects when the worker has ended.
+    pause(everyMs, this.#ended)
+      .then(() => this.#send())
+      .catch(() => undefined);
   }
 }

@@ -143,14 +143,14 @@ export class Queue {
       if (settings[name] === 0) throw new RangeError(`Expected ${name} of at least 1, found 0.`);
     }
     const { skipBefore, rateLimit, maxDepth, ...rest } = settings;
-    if (rateLimit !== undefined && rateLimit !== null && !(rateLimit.jobs > 0)) {
+    if (rateLimit && !(rateLimit.jobs > 0)) {
       throw new RangeError(`Expected rateLimit.jobs of at least 1, found ${rateLimit.jobs}.`);
     }
     const body = {
       ...rest,
       rateLimit: rateLimit === null ? {} : rateLimit,
       maxDepth: maxDepth === null ? 0 : maxDepth,
-      skipBeforeMs: skipBefore === undefined ? undefined : msOf(skipBefore),
+      skipBeforeMs: skipBefore && msOf(skipBefore),
     };
     await this.#call('Define', body, signal);
   }

@@ -1,5 +1,6 @@
 import { GrapevineError } from '../client-error.ts';
 import type { Api } from '../transport/api.ts';
+import { pause } from '../transport/retry.ts';
 import { callQueues, jobsPerCall } from './queue-call.ts';
 
 export interface Settlement {
@@ -67,7 +68,7 @@ export class Settlements {
       await this.#send(settlements);
       const gathers = this.#worker.isAhead() && this.#unsent.length < jobsPerCall / 2;
       this.#worker.onSent(settlements);
-      if (gathers) await new Promise((resolve) => setTimeout(resolve, Math.min(Date.now() - startMs, maxGatherMs)));
+      if (gathers) await pause(Math.min(Date.now() - startMs, maxGatherMs));
     }
     this.#sending = undefined;
   }

@@ -10,20 +10,19 @@ const most = 100;
  */
 export class LateSuccesses {
   /** The attempt that succeeded, by run. */
-  readonly #attempts = new Map<string, { readonly attempt: number; readonly settlement: Settlement }>();
+  readonly #attempts = new Map<string, readonly [attempt: number, Settlement]>();
 
   add(job: Job, settlement: Settlement): void {
-    this.#attempts.set(runOf(job), { attempt: job.attempt, settlement });
+    this.#attempts.set(runOf(job), [job.attempt, settlement]);
     const [oldest] = this.#attempts.keys();
     if (this.#attempts.size > most && oldest !== undefined) this.#attempts.delete(oldest);
   }
 
   /** Returns the settlement of the attempt before this one, with its result, if that has succeeded here. A replay begins with the first attempt again. */
   take(job: Job): Settlement | undefined {
-    if (this.#attempts.size === 0) return undefined;
-    const success = this.#attempts.get(runOf(job));
+    const [attempt, settlement] = this.#attempts.get(runOf(job)) ?? [];
     this.#attempts.delete(runOf(job));
-    return success?.attempt === job.attempt - 1 ? success.settlement : undefined;
+    return attempt === job.attempt - 1 ? settlement : undefined;
   }
 }
 

@@ -1,5 +1,6 @@
 import { messageFrom } from '../message.ts';
 import type { Api } from '../transport/api.ts';
+import { pause } from '../transport/retry.ts';
 import { handleWithin, settlementAfter } from './attempt.ts';
 import { CancellationWatch } from './cancellation-watch.ts';
 import { HeldLeases } from './held-leases.ts';
@@ -28,6 +29,8 @@ export class Worker {
   readonly #handlers: JobHandlers;
   readonly #concurrency: number;
   readonly #stop: AbortController;
+  /** Aborted when the last job is settled. */
+  readonly #ended = new AbortController();
   readonly #lateSuccesses = new LateSuccesses();
   readonly #leases: HeldLeases;
   readonly #cancellations: CancellationWatch;
@@ -46,9 +49,9 @@ export class Worker {
     this.#handlers = handlers;
     this.#concurrency = concurrency;
     this.#stop = stop;
-    this.#leases = new HeldLeases(api, group);
-    this.#cancellations = new CancellationWatch(api, group);
-    this.#progress = new ProgressReports(api, group);
+    this.#leases = new HeldLeases(api, group, this.#ended.signal);
+    this.#cancellations = new CancellationWatch(api, group, this.#ended.signal);
+    this.#progress = new ProgressReports(api, group, this.#ended.signal);
     this.#settlements = new Settlements(api, group, {
       others: () => this.#others(),
       isAhead: () => !this.#hasKeys && this.#leases.size > concurrency,
@@ -63,29 +66,24 @@ export class Worker {
   async run(): Promise<void> {
     const { signal } = this.#stop;
     const concurrency = this.#concurrency;
+    signal.addEventListener('abort', () => this.#changed());
     while (!signal.aborted) {
       // The next jobs are leased while one call settles the last ones. A worker whose settlements fall further behind waits for them.
       const count = Math.min(concurrency - this.#active, concurrency + jobsPerCall - this.#leases.size);
       // Under the rate limit, a lease would use up the calls that settlements need.
-      if (count > 0 && !this.#settlements.isRateLimited) await this.#fetch(count);
+      if (count > 0 && !this.#settlements.isRateLimited) await this.#fetch(count).catch((error) => this.#fail(error));
       else {
-        await this.#change(signal);
+        await this.#change();
         await this.#others();
       }
     }
     while (this.#leases.size > 0) await this.#change();
-    this.#leases.stop();
-    this.#progress.stop();
-    this.#cancellations.stop();
+    this.#ended.abort();
     if (this.#failure !== undefined) throw this.#failure;
   }
 
   async #fetch(count: number): Promise<void> {
-    try {
-      for (const job of await leaseJobs(this.#api, this.#group, count, this.#stop.signal)) void this.#process(job);
-    } catch (error) {
-      this.#fail(error);
-    }
+    for (const job of await leaseJobs(this.#api, this.#group, count, this.#stop.signal)) void this.#process(job);
   }
 
   async #process(data: JobData): Promise<void> {
@@ -131,8 +129,8 @@ export class Worker {
   #lose(job: Job, abort: AbortController): void {
     if (isCancelled(job)) return;
     const error = new Error(
-      `The lease of the job ${job.id} of ${this.#group} ended, so another worker may repeat the job. If the job blocks its ` +
-        'thread, move that work to a worker thread, or raise node.queues.leaseMs. Otherwise, check the connection.',
+      `The lease of the job ${job.id} of ${this.#group} ended, so another worker may repeat it. If the job blocks its ` +
+        'thread, use a worker thread or raise node.queues.leaseMs. Otherwise, check the connection.',
     );
     abort.abort(error);
     void this.#report(() => this.#handlers.onLeaseLost(error, job));
@@ -149,7 +147,7 @@ export class Worker {
 
   /** Jobs often end together, for example with one response of a database. This lets them share calls. */
   async #others(): Promise<void> {
-    if (this.#active > 0) await new Promise((resolve) => setTimeout(resolve, 0));
+    if (this.#active > 0) await pause(0);
   }
 
   #fail(error: unknown): void {
@@ -157,15 +155,10 @@ export class Worker {
     this.#stop.abort();
   }
 
-  /** Resolves when a job is done or settled, or `signal` is aborted. */
-  #change(signal?: AbortSignal): Promise<void> {
+  /** Resolves when a job is done or settled, or the worker is told to stop. */
+  #change(): Promise<void> {
     return new Promise((resolve) => {
-      const done = (): void => {
-        signal?.removeEventListener('abort', done);
-        resolve();
-      };
-      this.#changed = done;
-      signal?.addEventListener('abort', done);
+      this.#changed = resolve;
     });
   }
 }

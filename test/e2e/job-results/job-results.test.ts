@@ -85,7 +85,7 @@ test('a job fails with its reason, also if its result is too large or is no JSON
     rejected: /^no paper$/,
     large: /80002 bytes of JSON, expected at most 65536/,
     bigint: /BigInt/,
-    function: /found function/,
+    function: /found Function/,
   };
   for (const [body, reason] of Object.entries(reasons)) {
     await assert.rejects((await ada.queue(group).add(body)).result(), { name: 'JobFailed', state: 'dead', reason });
