@@ -1,12 +1,16 @@
 /** Runs only in an evaluator process: it replaces the clock and the random numbers of JavaScript, and may never return. */
 import { hash } from 'node:crypto';
+import { encodingHeader } from '@grapevine/client/binary-body.ts';
 import { describeExpressionError } from '@grapevine/shared/config/expression-problems.ts';
 import { defaultContentType } from '@grapevine/shared/contracts/media-type.ts';
 import jsonata from 'jsonata';
 import type { Evaluation, Input, Verdict } from './evaluation.ts';
 
-/** Nested calls and expressions, and items of a list. They end common mistakes sooner than the limits of the process, and with a position. */
-const limits = { stack: 500, sequence: 1_000_000 };
+/**
+ * Nested expressions, of which a recursive call takes about three, and items of a list. They end common mistakes sooner
+ * than the limits of the process, and with a position.
+ */
+const limits = { stack: 2_000, sequence: 1_000_000 };
 /** Bytes of a new body: the most that a node can be configured to accept. */
 const maxBodyBytes = 1024 * 1024;
 /** Characters of an error message, which can quote the message. */
@@ -22,7 +26,7 @@ export async function evaluate({ expressions: { filter, body }, input }: Evaluat
   let option = filter === undefined ? 'body' : 'filter';
   try {
     fixTimeAndRandomness(input);
-    const [value, variables] = [parse(input.text), variablesOf(input)];
+    const [value, variables] = [parse(input), variablesOf(input)];
     const run = (expression: string): Promise<unknown> =>
       compiled.getOrInsertComputed(expression, () => jsonata(expression, limits)).evaluate(value, variables);
     if (filter !== undefined && !(await isTrue.evaluate(null, { value: await run(filter) })))
@@ -54,7 +58,8 @@ function variablesOf({ topic, key, headers, author, timeMs }: Input): Record<str
 }
 
 /** The content type does not decide, because other systems often have none. */
-function parse(text: string): unknown {
+function parse({ text, headers }: Input): unknown {
+  if (headers[encodingHeader]?.toLowerCase() === 'base64') return text;
   try {
     return JSON.parse(text, keepDigits);
   } catch (error) {

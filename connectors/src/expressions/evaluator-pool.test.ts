@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { parse } from 'yaml';
 import { EvaluatorPool } from './evaluator-pool.ts';
 
 const pool = new EvaluatorPool();
@@ -35,6 +37,22 @@ test('a body that is not JSON is a string, a string becomes text, and the end of
   assert.deepEqual(await body('{"note": $}'), { text: '{"note":"4 crates"}', contentType: 'application/json' });
   assert.deepEqual(await body('$uppercase($)'), { text: '4 CRATES', contentType: 'text/plain; charset=utf-8' });
   assert.deepEqual(await verdictOf({ body: '{"note": $}' }, { text: '' }), { kind: 'unchanged' });
+});
+
+test('bytes are a string, also if their base64 looks like JSON', async () => {
+  const headers = { 'content-transfer-encoding': 'base64' };
+  for (const text of ['1234', 'true']) assert.equal(await textOf('$type($)', { text, headers }), 'string');
+});
+
+test('the example of the guide gives whole cents, and leaves out orders without a total', async () => {
+  const guide = readFileSync(new URL('../../../docs/jsonata.md', import.meta.url), 'utf8');
+  const { jsonata } = parse(/```yaml\n(.*?)```/s.exec(guide)[1]).bridge.routes['large-orders'];
+  assert.equal(JSON.parse((await verdictOf(jsonata, { text: '{"total":139.95}' })).body.text).cents, 13_995);
+  assert.deepEqual(await verdictOf(jsonata, { text: '{"total":null}' }), { kind: 'filtered' });
+});
+
+test('a function can call itself 500 times', async () => {
+  assert.equal(await textOf('($f := function($n) { $n = 0 ? 0 : 1 + $f($n - 1) }; $f(500))'), '500');
 });
 
 test('integers that a double would change keep their digits as strings', async () => {

@@ -1,12 +1,15 @@
 import type { Config } from './schema.ts';
+import { unknownFunctionIn } from './unknown-functions.ts';
 
-interface ExpressionProblem {
+export interface ExpressionProblem {
   /** Of the option. */
   readonly path: readonly string[];
   readonly message: string;
+  /** False for an unknown function, which fails only for the messages that reach its call. */
+  readonly isSyntaxError: boolean;
 }
 
-/** Returns the syntax errors in the JSONata expressions of a configuration. */
+/** Returns the syntax errors and unknown functions in the JSONata expressions of a configuration. */
 export async function expressionProblems({ bridge, webhooks }: Config): Promise<ExpressionProblem[]> {
   const parts = [
     ...Object.entries(bridge.routes).map(([name, part]) => ({ path: ['bridge', 'routes', name], part })),
@@ -16,20 +19,20 @@ export async function expressionProblems({ bridge, webhooks }: Config): Promise<
   for (const { path, part } of parts) {
     for (const option of ['filter', 'body'] as const) {
       const expression = part.jsonata?.[option];
-      const message = expression === undefined ? undefined : await syntaxErrorIn(expression);
-      if (message !== undefined) problems.push({ path: [...path, 'jsonata', option], message });
+      const problem = expression === undefined ? undefined : await problemIn(expression);
+      if (problem !== undefined) problems.push({ path: [...path, 'jsonata', option], ...problem });
     }
   }
   return problems;
 }
 
-async function syntaxErrorIn(expression: string): Promise<string | undefined> {
+async function problemIn(expression: string): Promise<Omit<ExpressionProblem, 'path'> | undefined> {
   const { default: jsonata } = await import('jsonata');
   try {
-    jsonata(expression);
-    return undefined;
+    const message = await unknownFunctionIn(expression, jsonata);
+    return message === undefined ? undefined : { message, isSyntaxError: false };
   } catch (error) {
-    return describeExpressionError(error);
+    return { message: describeExpressionError(error), isSyntaxError: true };
   }
 }
 

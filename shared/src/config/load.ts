@@ -4,7 +4,7 @@ import type { z } from 'zod';
 import { GrapevineError } from '../errors/grapevine-error.ts';
 import { decodeText } from '../files/decode-text.ts';
 import { type Position, parseYaml } from '../files/parse-yaml.ts';
-import { expressionProblems } from './expression-problems.ts';
+import { type ExpressionProblem, expressionProblems } from './expression-problems.ts';
 import { parseWritten } from './parse-written.ts';
 import { type Config, configSchema } from './schema.ts';
 
@@ -38,15 +38,19 @@ export function loadConfig(sources: ConfigSources): Config {
   throw invalid(result.problems);
 }
 
-/** Throws `CONFIG_INVALID` if `checkExpressions` finds problems. */
+/** Throws `CONFIG_INVALID` for syntax errors in the JSONata expressions of a configuration. */
 export async function requireValidExpressions(config: Config, sources: ConfigSources): Promise<void> {
-  const problems = await checkExpressions(config, sources);
-  if (problems.length > 0) throw invalid(problems);
+  const problems = (await expressionProblems(config)).filter(({ isSyntaxError }) => isSyntaxError);
+  if (problems.length > 0) throw invalid(withPlaces(problems, sources));
 }
 
-/** Returns the syntax errors in the JSONata expressions of a configuration that was loaded from `sources`. */
+/** Returns the syntax errors and unknown functions in the JSONata expressions of a configuration that was loaded from `sources`. */
 export async function checkExpressions(config: Config, sources: ConfigSources): Promise<ConfigProblem[]> {
-  return (await expressionProblems(config)).map(({ path, message }) => {
+  return withPlaces(await expressionProblems(config), sources);
+}
+
+function withPlaces(problems: readonly ExpressionProblem[], sources: ConfigSources): ConfigProblem[] {
+  return problems.map(({ path, message }) => {
     const yaml = parseYaml(sources.text ?? readSource(sources.file));
     const { overrides } = applyEnvironment({}, sources.environment);
     return { place: placeIn(sources, yaml, overrides, path), message: `${path.join('.')}: ${message}` };
