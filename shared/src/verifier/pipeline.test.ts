@@ -59,6 +59,26 @@ test('notices a checkpoint that was lost with all its messages, and continues af
   assert.ok(compare(checkpointOf('ij'), 'ij', received).valid);
 });
 
+test('notices a batch that arrives twice with its checkpoint, and the loss of the first batches', () => {
+  const sent = new SentMessages();
+  const batches = ['ab', 'cd', 'ef'].map((letters) => [checkpointOf(letters, sent), letters]);
+  const cases = { '0112': '- - repeated -', '0012': '- repeated - -', '12': 'missing -', '0102': '- - - missing' };
+  for (const [order, expected] of Object.entries(cases)) {
+    const received = new ReceivedMessages();
+    const problems = Array.from(order, (i) => compare(...batches[i], received).problem ?? '-');
+    assert.equal(problems.join(' ').replaceAll('checkpoint-', ''), expected, order);
+  }
+});
+
+test('a parsed body counts as its JSON', () => {
+  const [sent, received] = [new SentMessages(), new ReceivedMessages()];
+  for (const body of [{ crates: 4 }, 7, null]) {
+    sent.add({ id: 'a', body: JSON.stringify(body) });
+    received.add({ id: 'a', body });
+  }
+  assert.deepEqual(received.compare(sent.checkpoint()), { valid: true, messages: 3 });
+});
+
 test('rejects damaged checkpoints and other trees', () => {
   const whole = checkpointOf('abc');
   const damaged = Array.from(whole, (byte, i) => whole.with(i, byte ^ 1));
@@ -76,5 +96,5 @@ test('limits ids and messages at the producer, and finds what exceeds them at th
 
   for (const message of messagesOf('a'.repeat(maxCheckpointMessages))) sent.add(message);
   assert.throws(() => sent.add({ id: 'a', body: '' }), RangeError);
-  assert.equal(compare(sent.checkpoint(), 'a'.repeat(maxCheckpointMessages + 5)).problem, 'unexpected');
+  assert.equal(compare(sent.checkpoint(), 'a'.repeat(maxCheckpointMessages + 5), received).problem, 'unexpected');
 });

@@ -14,8 +14,8 @@ import { deserializeTree, maxSignatureBytes, serializeTree } from '../merkle/the
 export interface PipelineMessage {
   /** A name that all stages keep, such as an order number: 1 to 224 bytes. */
   readonly id: string;
-  /** What must arrive unchanged. Text counts as its UTF-8 bytes. */
-  readonly body: string | Uint8Array;
+  /** What must arrive unchanged. Text counts as its UTF-8 bytes, and any value but text and bytes as its `JSON.stringify`. */
+  readonly body: unknown;
 }
 
 /** The first difference. `index` counts the messages since the previous checkpoint, from 0. */
@@ -30,7 +30,7 @@ export interface MessageDifference {
 
 export interface CheckpointProblem {
   readonly valid: false;
-  readonly problem: 'checkpoint-missing' | 'checkpoint-invalid';
+  readonly problem: 'checkpoint-missing' | 'checkpoint-repeated' | 'checkpoint-invalid';
   readonly reason: string;
 }
 
@@ -76,9 +76,11 @@ export class SentMessages {
 /** The consumer's side, for the messages of one producer. */
 export class ReceivedMessages {
   #leaves: Uint8Array[] = [];
-  #nextNumber: number | undefined;
+  /** Undefined after a damaged checkpoint. */
+  #nextNumber: number | undefined = 0;
+  #lastHash: Uint8Array = new Uint8Array();
 
-  /** Accepts any message. */
+  /** Accepts any message that was received. */
   add({ id, body }: PipelineMessage): void {
     // One message or byte more than a producer can send is enough to show a difference.
     if (this.#leaves.length > maxCheckpointMessages) return;
@@ -93,10 +95,13 @@ export class ReceivedMessages {
     try {
       const { number, sent } = decodeCheckpoint(checkpoint);
       this.#nextNumber = number + 1;
-      // A lower number comes from a producer that has restarted.
-      if (expected === undefined || number <= expected) return compareLeaves(sent, received);
-      const reason = `Expected checkpoint ${expected}, found ${number}.`;
-      return { valid: false, problem: 'checkpoint-missing', reason };
+      const hash = sha256(checkpoint);
+      // A producer that has restarted begins with 0 again, but with other messages.
+      const isRestart = number === 0 && (sent.length === 0 || !equalBytes(hash, this.#lastHash));
+      this.#lastHash = hash;
+      if (expected === undefined || number === expected || isRestart) return compareLeaves(sent, received);
+      const problem = number > expected ? 'checkpoint-missing' : 'checkpoint-repeated';
+      return { valid: false, problem, reason: `Expected checkpoint ${expected}, found ${number}.` };
     } catch (error) {
       if (error instanceof DecodeError) return { valid: false, problem: 'checkpoint-invalid', reason: error.message };
       throw error;
@@ -105,7 +110,13 @@ export class ReceivedMessages {
 }
 
 function leafOf(id: Uint8Array, body: PipelineMessage['body']): Uint8Array {
-  return Uint8Array.of(...sha256(typeof body === 'string' ? encoder.encode(body) : body), ...id);
+  return Uint8Array.of(...sha256(bytesOf(body)), ...id);
+}
+
+function bytesOf(body: unknown): Uint8Array {
+  if (ArrayBuffer.isView(body)) return new Uint8Array(body.buffer, body.byteOffset, body.byteLength);
+  if (body instanceof ArrayBuffer) return new Uint8Array(body);
+  return encoder.encode(typeof body === 'string' ? body : JSON.stringify(body));
 }
 
 function idOf(leaf: Uint8Array): string {
