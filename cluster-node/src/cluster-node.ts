@@ -14,7 +14,7 @@ import type { PublishRequest } from '@grapevine/shared/contracts/publish.ts';
 import type { RepairReport, RepairRequest } from '@grapevine/shared/contracts/repair.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { toHex } from '@grapevine/shared/log/bytes.ts';
-import type { SignedHead } from '@grapevine/shared/log/head.ts';
+import type { Head, SignedHead } from '@grapevine/shared/log/head.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import { release } from '@grapevine/shared/process/release.ts';
@@ -252,7 +252,7 @@ export class ClusterNode implements NodeFacade, Stoppable {
     return this.replica.flushed.head(origin);
   }
 
-  checkpoint(head: SignedHead): Checkpoint {
+  checkpoint(head: Head): Checkpoint {
     return signCheckpoint(head, this.#parts.ports.signer);
   }
 

@@ -10,7 +10,7 @@ import type {
 } from '@grapevine/shared/contracts/node-api.ts';
 import type { PublishRequest } from '@grapevine/shared/contracts/publish.ts';
 import type { RepairReport, RepairRequest } from '@grapevine/shared/contracts/repair.ts';
-import type { SignedHead } from '@grapevine/shared/log/head.ts';
+import type { Head, SignedHead } from '@grapevine/shared/log/head.ts';
 import type { MessageSchemas } from './message-schemas/message-schemas.ts';
 import type { PublishOutcome, WriteConcern } from './publisher.ts';
 import type { Revocations } from './revocations/revocations.ts';
@@ -61,7 +61,7 @@ export interface NodeFacade {
   /** Returns the newest flushed head of an origin. Undefined if this node has no entries of it. */
   head(origin: string): SignedHead | undefined;
   /** Signs a flushed head of any log as a C2SP checkpoint, with this node's key. */
-  checkpoint(head: SignedHead): Checkpoint;
+  checkpoint(head: Head): Checkpoint;
   root(): RootResponse;
   /** Reports damaged data that a read found. The node examines it, takes it out of service and repairs it. */
   suspect(damage: DataDamage): void;

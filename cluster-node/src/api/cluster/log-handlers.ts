@@ -14,7 +14,11 @@ export function logHandlers(
       const all = service.heads();
       return after === undefined && limit === undefined ? all : { ...all, heads: headsAfter(all.heads, after, limit) };
     },
-    checkpoint: ({ id: origin }) => service.checkpoint(requireLog(service, treeHash, origin, 1).head),
+    checkpoint({ id: origin }) {
+      const isEmpty = origin === service.origin && service.head(origin) === undefined;
+      const empty = { origin, size: 0, root: emptyRoot(), hlc: 0n };
+      return service.checkpoint(isEmpty ? empty : requireLog(service, treeHash, origin, 1).head);
+    },
     root: () => service.root(),
     originRoot({ id: origin, size = service.head(origin)?.size ?? 0, peaks }) {
       if (size === 0) return { origin, size, root: emptyRoot().toHex() };

@@ -35,6 +35,14 @@ test('returns heads, root and members', async () => {
   assert.deepEqual(members, { self: 'node-1', members: [node.service.member()], incompatible: [], forgotten: [] });
 });
 
+test('its own log has a checkpoint before its first entry', async () => {
+  await using node = await TestNode.start();
+  const { origin } = node.service;
+  const { body } = await node.get(`/v1/origins/${origin}/checkpoint`);
+  const emptyRoot = '47DEQpj8HBSa+/TImW+5JCeuQeRkm5NMpJWZG3hSuFU=';
+  assert.deepEqual(body.note?.split('\n').slice(0, 3), [`grapevine/${origin}`, '0', emptyRoot]);
+});
+
 test('returns the root at every size up to the current one, which is the default', async () => {
   const { node, origin } = await startWithEntries();
   await using _ = node;
