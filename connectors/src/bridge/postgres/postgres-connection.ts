@@ -60,12 +60,14 @@ export class PostgresConnection {
     // - The server does not notice that a client has given up while a statement waits for a lock.
     // - Without row security, a policy causes an error instead of hiding rows.
     // - Compiling a statement would take longer than running it.
+    // - With outdated statistics, as after a restore, a bitmap scan would fetch and sort all rows for each batch.
     // - The lock comes before the snapshot, in which a table that is rewritten later would be empty.
     await this.query(`BEGIN ISOLATION LEVEL ${mode};
       SET LOCAL statement_timeout = ${this.#timeoutMs};
       SET LOCAL idle_in_transaction_session_timeout = ${this.#timeoutMs};
       SET LOCAL row_security = off;
       SET LOCAL jit = off;
+      SET LOCAL enable_bitmapscan = off;
       LOCK TABLE ${table} IN ACCESS SHARE MODE`);
     const result = await work();
     await this.query('COMMIT');
