@@ -76,9 +76,9 @@ export class JobHandle<Result = unknown, Progress = unknown> {
   }
 
   /**
-   * Cancels the job: if it waits, it never runs, and if it runs, its `signal` is aborted. Returns true also if it was cancelled before, and
-   * false if it has ended in another way. Throws like `status`,
-   * and `FORBIDDEN` for an author if the group does not have the name of the job's topic, or for an end user if it lacks `keepResults`.
+   * Cancels the job: if it waits, it never runs, and if it runs, its `signal` is aborted. Returns true also if it was
+   * cancelled before, and false if it has ended in another way. Throws like `status`, and `FORBIDDEN` for an author if
+   * the group does not have the name of the job's topic, or for an end user if it lacks `keepResults`.
    */
   async cancel({ signal }: JobWaitOptions = {}): Promise<boolean> {
     type Data = { readonly cancelJob: Pick<JobStatusData, 'state'> };

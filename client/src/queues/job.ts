@@ -22,8 +22,9 @@ export interface Job<Body = unknown> extends Message<Body> {
    */
   readonly signal: AbortSignal;
   /**
-   * Shows the readers of the job how far it is: any value with at most 1 KiB of JSON, or it throws. Frequent calls are cheap, because only the latest
-   * value is sent. It is not stored, and a failure to send it is ignored. Awaiting it lets the worker extend leases and notice cancellations.
+   * Shows the readers of the job how far it is: any value with at most 1 KiB of JSON, or it throws. Frequent calls are
+   * cheap, because only the latest value is sent. It is not stored, and a failure to send it is ignored. Awaiting it
+   * lets the worker extend leases and notice cancellations.
    */
   readonly progress: (value: unknown) => Promise<void>;
 }

@@ -44,7 +44,10 @@ export async function requireValidExpressions(config: Config, sources: ConfigSou
   if (problems.length > 0) throw invalid(withPlaces(problems, sources));
 }
 
-/** Returns the syntax errors and unknown functions in the JSONata expressions of a configuration that was loaded from `sources`. */
+/**
+ * Returns the syntax errors and unknown functions in the JSONata expressions of a configuration that was loaded from
+ * `sources`.
+ */
 export async function checkExpressions(config: Config, sources: ConfigSources): Promise<ConfigProblem[]> {
   return withPlaces(await expressionProblems(config), sources);
 }

@@ -14,7 +14,10 @@ import { deserializeTree, maxSignatureBytes, serializeTree } from '../merkle/the
 export interface PipelineMessage {
   /** A name that all stages keep, such as an order number: 1 to 224 bytes. */
   readonly id: string;
-  /** What must arrive unchanged. Text counts as its UTF-8 bytes, and any value but text and bytes as its `JSON.stringify`. */
+  /**
+   * What must arrive unchanged. Text counts as its UTF-8 bytes, and any value but text and bytes as its
+   * `JSON.stringify`.
+   */
   readonly body: unknown;
 }
 

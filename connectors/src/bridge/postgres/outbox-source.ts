@@ -18,7 +18,9 @@ import { findWaiting, type Waiting } from './waiting-rows.ts';
 export interface OutboxTimes {
   /** Longest wait for a notification. An idle route reads the table at this interval. */
   readonly waitMs: number;
-  /** For connecting, and for each statement. Generous, because a position of release 0.3.0 needs the whole table once. */
+  /**
+   * For connecting, and for each statement. Generous, because a position of release 0.3.0 needs the whole table once.
+   */
   readonly timeoutMs: number;
 }
 const defaultTimes: OutboxTimes = { waitMs: 5_000, timeoutMs: 30_000 };

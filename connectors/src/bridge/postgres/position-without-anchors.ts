@@ -12,7 +12,9 @@ const markOf = (server: string, xmin: string): string => `md5(concat_ws(' ', ${s
 /** Lets that release continue after a row of this server. */
 export const markOfRow = markOf('server', 'xmin');
 
-/** An update or a restore changes `xmin`. Its first value, the row's transaction, is nearly always this near the turn. */
+/**
+ * An update or a restore changes `xmin`. Its first value, the row's transaction, is nearly always this near the turn.
+ */
 const maxDistance = 10_000;
 
 /** Returns what such a position says about the table. `table`: quoted. */

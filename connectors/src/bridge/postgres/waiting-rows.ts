@@ -3,7 +3,9 @@ import { type Anchor, type Anchors, anchorOf, anchorsTable, hasAnchor } from './
 import type { PostgresConnection } from './postgres-connection.ts';
 import { firstTurn, horizon, releaseStatement, thisServer } from './turns.ts';
 
-/** The rows to publish next. Ids continue across a restore, so the server whose next row has the lowest one is first. */
+/**
+ * The rows to publish next. Ids continue across a restore, so the server whose next row has the lowest one is first.
+ */
 export interface Waiting {
   readonly server: string;
   /** Where the rows of another server continue. */
@@ -38,8 +40,8 @@ const maxServers = 64;
 const checkedRows = 1_000;
 
 /**
- * Returns undefined if all rows are published. Throws if the table has lost an anchor, or has rows that could be skipped.
- * `table`: quoted.
+ * Returns undefined if all rows are published. Throws if the table has lost an anchor, or has rows that could be
+ * skipped. `table`: quoted.
  */
 export async function findWaiting(
   connection: PostgresConnection,
