@@ -90,6 +90,12 @@ export const systemPrograms: readonly SystemProgram[] = [
   },
   { name: 'weed', use: 'the archive on S3', purposes: tests, source: { kind: 'conda', package: 'seaweedfs=4.18' } },
   {
+    name: 'minio',
+    use: 'the archive on S3',
+    purposes: tests,
+    source: { kind: 'conda', package: 'minio-server=2025.01.20.14.49.07' },
+  },
+  {
     name: 'actionlint',
     use: 'the workflow file',
     purposes: tests,
