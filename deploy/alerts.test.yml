@@ -417,6 +417,43 @@ tests:
               description: They are published when a long transaction in PostgreSQL ends.
               runbook_url: docs/runbooks.md#grapevinebridgedelayed
 
+  - name: a growing backlog of the archive raises an alert, and one that is worked off does not
+    interval: 1m
+    input_series:
+      - series: 'grapevine_archive_backlog_seconds{service="cluster-node",instance="node-1",work="storing"}'
+        values: '0+60x50'
+      - series: 'grapevine_archive_backlog_seconds{service="cluster-node",instance="node-1",work="erasing"}'
+        values: '0+60x35 0x14'
+    alert_rule_test:
+      - alertname: GrapevineArchiveBacklog
+        eval_time: 35m
+        exp_alerts: []
+      - alertname: GrapevineArchiveBacklog
+        eval_time: 45m
+        exp_alerts:
+          - exp_labels: { severity: warning, service: cluster-node, instance: node-1, work: storing }
+            exp_annotations:
+              summary: node-1 is more than half an hour behind with storing in the archive
+              description: "New messages have no copy there, or erased text stays in it."
+              runbook_url: docs/runbooks.md#grapevinearchivebacklog
+
+  - name: a broken object of the archive raises an alert, and one that is repaired does not
+    interval: 1m
+    input_series:
+      - series: 'grapevine_archive_broken_objects{service="cluster-node",instance="node-1"}'
+        values: '0 2x10'
+      - series: 'grapevine_archive_broken_objects{service="cluster-node",instance="node-2"}'
+        values: '0x7 1 1 1 0'
+    alert_rule_test:
+      - alertname: GrapevineArchiveObjectBroken
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: { severity: warning, service: cluster-node, instance: node-1 }
+            exp_annotations:
+              summary: node-1 cannot repair 2 objects of the archive
+              description: "Their messages cannot be read, and erased text may stay in them."
+              runbook_url: docs/runbooks.md#grapevinearchiveobjectbroken
+
   - name: an archive that cannot be used raises an alert, and a short interruption does not
     interval: 1m
     input_series:

@@ -184,6 +184,26 @@ groups:
           summary: "{{ $labels.instance }} cannot use the archive"
           description: "Old messages cannot be read from it, and nodes keep what they would move there: their disks fill up."
           runbook_url: docs/runbooks.md#grapevinearchiveunavailable
+      - alert: GrapevineArchiveBacklog
+        expr: >-
+          grapevine_archive_backlog_seconds > 1800
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} is more than half an hour behind with {{ $labels.work }} in the archive"
+          description: "New messages have no copy there, or erased text stays in it."
+          runbook_url: docs/runbooks.md#grapevinearchivebacklog
+      - alert: GrapevineArchiveObjectBroken
+        expr: >-
+          grapevine_archive_broken_objects > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} cannot repair {{ $value }} objects of the archive"
+          description: "Their messages cannot be read, and erased text may stay in them."
+          runbook_url: docs/runbooks.md#grapevinearchiveobjectbroken
       - alert: GrapevineDataDamaged
         expr: >-
           increase(grapevine_segments_damaged_total[6h]) + increase(grapevine_tree_nodes_mended_total[6h]) + increase(grapevine_view_records_mended_total[6h]) > 0

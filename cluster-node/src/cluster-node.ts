@@ -21,6 +21,7 @@ import { release } from '@grapevine/shared/process/release.ts';
 import type { Logger } from 'pino';
 import type { Admission } from './admission.ts';
 import { signCheckpoint } from './integrity/checkpoint.ts';
+import type { CopySource } from './integrity/damage/repairer.ts';
 import type { Repairs } from './integrity/damage/repairs.ts';
 import type { Scrubber } from './integrity/damage/scrubber.ts';
 import type { ForkWatch } from './integrity/forks/fork-watch.ts';
@@ -58,6 +59,8 @@ export interface Integrity {
   readonly scrubber: Scrubber;
   readonly repairs: Repairs;
   readonly forks: ForkWatch;
+  /** The copies that other nodes have of a segment. */
+  readonly copies: CopySource;
 }
 
 interface NodeEvents {
@@ -369,6 +372,7 @@ export class ClusterNode implements NodeFacade, Stoppable {
       quarantined,
       mendedViews,
       forks,
+      brokenObjects: this.bodies.brokenObjects(),
       trouble: this.unready() ?? null,
     };
   }

@@ -75,6 +75,10 @@ export const ClusterNodeType = builder.objectRef<NodeReport>('ClusterNode').impl
       nullable: true,
       description: 'Why the node rejects messages, such as a full disk, or why it cannot be reached.',
     }),
+    brokenObjects: t.exposeStringList('brokenObjects', {
+      nullable: true,
+      description: 'Up to ten objects of the archive that the node has found missing, damaged or unreadable.',
+    }),
     mendedViews: t.exposeInt('mendedViews', {
       nullable: true,
       description: 'Damaged records of topics and indexes that were rebuilt from the logs since the node started.',

@@ -69,6 +69,26 @@ test('damaged segments are reported, and do not change the verdict', async () =>
   assert.deepEqual([json.nodes[0].quarantined, json.nodes[1].quarantined], [1, 0]);
 });
 
+test('broken objects of the archive are named with the way out', async () => {
+  const answer = report('equal', []);
+  Object.assign(answer.data.cluster.nodes[0], { brokenObjects: ['ab/0-1f', 'ab/256-2e'] });
+  Object.assign(answer.data.cluster.nodes[1], { brokenObjects: ['ab/0-1f'] });
+  const { code, stdout } = await status(answer);
+  assert.equal(code, 0);
+  assert.match(stdout, /:\n {2}ab\/0-1f \(found by node-1, node-2\)\n {2}ab\/256-2e \(found by node-1\)\nrestore them/);
+  assert.match(stdout, /grapevine fsck --archive.*grapevine erase/);
+});
+
+test('works with a BFF that does not know broken objects yet', async () => {
+  const errors = [{ message: 'Cannot query field "brokenObjects".', extensions: { code: 'INVALID_ARGUMENT' } }];
+  await using gateway = await fakeGateway(({ body }, response) =>
+    body?.query.includes('brokenObjects')
+      ? sendJson(response, 400, { errors })
+      : sendJson(response, 200, report('equal', [])),
+  );
+  assert.match((await runCommand(['status', ...gateway.target])).stdout, /^equal/);
+});
+
 test('a node that accepts no messages is reported with the reason', async () => {
   const answer = report('behind', [{ a: 'node-1', b: 'node-2', state: 'behind', by: 3 }]);
   Object.assign(answer.data.cluster.nodes[0] ?? {}, { trouble: 'its disk is full' });

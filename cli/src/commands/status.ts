@@ -37,6 +37,7 @@ const statusSchema = z.object({
       quarantined: z.int().nullable().default(null),
       mendedViews: z.int().nullable().default(null),
       forks: z.int().nullable().default(null),
+      brokenObjects: z.array(z.string()).nullable().default(null),
       trouble: z.string().nullable().default(null),
       version: z.string().nullable().default(null),
       commit: z.string().nullable().default(null),
@@ -63,9 +64,9 @@ const statusSchema = z.object({
 type Status = z.infer<typeof statusSchema> & Partial<CellList>;
 type Verdict = Status['consistency']['verdict'];
 
-const query = `{
+const queryWith = (newerFields: string): string => `{
   cluster {
-    nodes { name origin state reachable root messages catchUp { from entries of bytesPerSecond } quarantined mendedViews forks trouble version commit }
+    nodes { name origin state reachable root messages catchUp { from entries of bytesPerSecond } quarantined mendedViews forks trouble version commit ${newerFields} }
     services { kind name url version commit available certificates { option expiresAt } }
     consistency { verdict pairs { a b state by } }
   }
@@ -114,7 +115,13 @@ Examples:
 }
 
 async function fetchStatus(client: GatewayClient): Promise<Status> {
-  const { cluster } = await client.graphql(z.object({ cluster: statusSchema }), query);
+  const fetchWith = (newerFields: string) =>
+    client.graphql(z.object({ cluster: statusSchema }), queryWith(newerFields));
+  const { cluster } = await fetchWith('brokenObjects').catch((error: unknown) => {
+    // A BFF of release 0.3.0 rejects the field by its name.
+    if (error instanceof Error && error.message.includes('brokenObjects')) return fetchWith('');
+    throw error;
+  });
   return { ...cluster, ...(await client.cells()) };
 }
 
@@ -146,7 +153,7 @@ function describe(status: Status, paint: Painter, width: number | undefined): st
   ]);
   const catchUps = nodes.flatMap(({ name, catchUp }) => (catchUp === null ? [] : describeCatchUp(name, catchUp)));
   const troubles = nodes.flatMap(describeTrouble);
-  const damaged = nodes.flatMap(describeDamage);
+  const damaged = [...nodes.flatMap(describeDamage), ...describeBrokenObjects(nodes)];
   const services = status.services.flatMap(describeService);
   const versions = describeVersions(status);
   const differing = consistency.pairs.filter(({ state }) => state !== 'equal').map(describePair);
@@ -213,6 +220,25 @@ function describeDamage({ name, quarantined, mendedViews, forks }: Status['nodes
       ? [`${name} has repaired ${records} in its views since it started: check its disk and memory`]
       : []),
     ...(forks ? [`${name} has found ${logs} with two histories`] : []),
+  ];
+}
+
+function describeBrokenObjects(nodes: Status['nodes']): string[] {
+  const findings = nodes.flatMap(({ name, brokenObjects }) =>
+    (brokenObjects ?? []).map((object) => ({ name, object })),
+  );
+  if (findings.length === 0) return [];
+  const objects = Array.from(
+    Map.groupBy(findings, ({ object }) => object),
+    ([object, found]) => {
+      return `  ${printableLine(object)} (found by ${found.map(({ name }) => name).join(', ')})`;
+    },
+  );
+  return [
+    'objects of the archive are missing, damaged or unreadable, so their messages cannot be read or erased there:',
+    ...objects,
+    'restore them from a backup of the bucket, and the nodes use them again',
+    'or give their messages up: `grapevine fsck --archive` lists all such objects, with the ids for `grapevine erase`',
   ];
 }
 

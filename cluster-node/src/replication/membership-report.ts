@@ -8,7 +8,16 @@ import type { MemberDigest } from './wire/messages.ts';
 export type OwnReport = Required<
   Pick<
     Member,
-    'messages' | 'startedMs' | 'version' | 'commit' | 'catchUp' | 'quarantined' | 'mendedViews' | 'forks' | 'trouble'
+    | 'messages'
+    | 'startedMs'
+    | 'version'
+    | 'commit'
+    | 'catchUp'
+    | 'quarantined'
+    | 'mendedViews'
+    | 'forks'
+    | 'brokenObjects'
+    | 'trouble'
   >
 >;
 

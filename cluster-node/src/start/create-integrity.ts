@@ -60,5 +60,5 @@ export function createIntegrity({ config, logger }: Startup, node: ClusterNode, 
     forks: () => forks.list(),
     adopt: (request, stop) => new AdoptRun(adoption, request, stop),
   });
-  return { scrubber, repairs, forks };
+  return { scrubber, repairs, forks, copies: source };
 }

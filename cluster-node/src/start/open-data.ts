@@ -2,9 +2,11 @@ import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
 import { type OwnOrigin, openOwnOrigin, retireCopiedOrigin } from '../replication/own-origin.ts';
 import type { Archive } from '../storage/archive/archive.ts';
+import { isArchiveFailure } from '../storage/archive/archive-failure.ts';
 import { observeUsedBytes } from '../storage/archive/archive-metrics.ts';
 import { ArchiveReader } from '../storage/archive/archive-reader.ts';
 import { type Bodies, localBodies } from '../storage/archive/bodies.ts';
+import { BrokenObjects } from '../storage/archive/broken-objects.ts';
 import { openArchive } from '../storage/archive/open-archive.ts';
 import { claimBootEpoch } from '../storage/data-folder/boot-epoch.ts';
 import { claimFolder } from '../storage/data-folder/folder-owner.ts';
@@ -25,7 +27,9 @@ export interface NodeData extends OwnOrigin {
   readonly reserve: DiskReserve;
   readonly bodies: Bodies;
   /** Undefined if no archive is configured. */
-  readonly archived: { readonly archive: Archive; readonly reader: ArchiveReader } | undefined;
+  readonly archived:
+    | { readonly archive: Archive; readonly reader: ArchiveReader; readonly broken: BrokenObjects }
+    | undefined;
 }
 
 /** Opens the data folder and the archive. Throws the errors of `openNodeStore`, `claimFolder` and `Archive.check`. */
@@ -51,14 +55,22 @@ export async function openData(startup: Startup): Promise<NodeData> {
   const archive = await openArchive(config.archive, name);
   if (archive === undefined) return { ...identity, store, disk, reserve, bodies: localBodies, archived: undefined };
   opened.defer(() => archive.close());
-  await archive.check();
+  await archive.check().catch((error: unknown) => {
+    if (!isArchiveFailure(error)) throw error;
+    logger.warn(
+      { err: error },
+      'the archive could not be checked; the node starts and checks it before its first write',
+    );
+  });
+  const broken = new BrokenObjects(store.log);
   const reader = new ArchiveReader({
     archive,
+    broken,
     data: store.log.flushed,
     hash: nodeTreeHash,
     clock: systemClock,
     logger,
   });
   store.log.restoreWith((segment) => reader.segment(segment));
-  return { ...identity, store, disk, reserve, bodies: reader, archived: { archive, reader } };
+  return { ...identity, store, disk, reserve, bodies: reader, archived: { archive, reader, broken } };
 }

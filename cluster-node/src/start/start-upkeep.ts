@@ -44,12 +44,14 @@ export function startUpkeep(startup: Startup, data: NodeData, node: ClusterNode,
   if (rules.all.length > 0) runTask(startup, new ResultSweeper(common));
 
   if (data.archived === undefined) return;
-  const { archive, reader } = data.archived;
+  const { archive, reader, broken } = data.archived;
   const isReadOnly = config.archive.servers.length > 0 && config.archive.s3 !== undefined;
   if (isReadOnly) logger.warn('the archive is read-only until its move to S3 ends with the removal of archive.servers');
   const archiver = new Archiver({
     ...common,
     archive,
+    broken,
+    copies: node.integrity.copies,
     usedBytes: store.usedBytes,
     ownOrigin: node.origin,
     options: config.archive,
@@ -60,5 +62,5 @@ export function startUpkeep(startup: Startup, data: NodeData, node: ClusterNode,
   runTask(startup, archiver);
   // Closed before the archiver stops: calls that wait for the archive would delay the stop.
   opened.defer(() => archive.close());
-  observeArchive(metrics, archiver, reader);
+  observeArchive(metrics, archiver, reader, broken);
 }

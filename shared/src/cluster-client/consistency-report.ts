@@ -42,6 +42,8 @@ export interface NodeReport {
   readonly mendedViews: number | null;
   /** Open forks between the node's logs and those of others; `null` if it did not respond. */
   readonly forks: number | null;
+  /** The first few objects of the archive that the node has found broken; `null` if it did not respond. */
+  readonly brokenObjects: readonly string[] | null;
   /** Why the node rejects publishes or cannot be reached; `null` if neither is the case or the reason is unknown. */
   readonly trouble: string | null;
 }
@@ -168,6 +170,7 @@ function nodeReport(
     quarantined: own?.quarantined ?? null,
     mendedViews: own?.mendedViews ?? null,
     forks: own?.forks ?? null,
+    brokenObjects: own?.brokenObjects ?? null,
     trouble: unreachable ?? own?.trouble ?? null,
   };
 }

@@ -218,6 +218,8 @@ const memberSchema = z.object({
   quarantined: z.int().min(0).optional(),
   /** Damaged records of views that were rebuilt from the logs since the node started. */
   mendedViews: z.int().min(0).optional(),
+  /** The names of the first few objects of the archive that the node has found broken and could not repair. */
+  brokenObjects: z.array(z.string()).optional(),
   /** Why the node rejects publishes, such as a full disk; null if it accepts them. */
   trouble: z.string().nullable().optional(),
   /** Open forks between the node's logs and those of other nodes. */

@@ -87,7 +87,7 @@ export class SegmentStreams {
         const segments = this.#service.log.segmentsFrom(origin, seq, Math.min(chunkBytes, budget));
         const last = segments.at(-1);
         if (last === undefined) {
-          if (await this.#service.bodies.fetchSegment(origin, seq)) continue;
+          if (await this.#fetch(origin, seq)) continue;
           break;
         }
         yield encodeFrames(segments);
@@ -95,6 +95,16 @@ export class SegmentStreams {
         budget -= segments.reduce((sum, segment) => sum + segment.length, 0);
         seq = segmentHeadSize(last);
       }
+    }
+  }
+
+  /** Returns whether the log can return the segment now. If its object is broken, it does so without the bodies. */
+  async #fetch(origin: string, seq: number): Promise<boolean> {
+    try {
+      return await this.#service.bodies.fetchSegment(origin, seq);
+    } catch (error) {
+      if (this.#service.log.segmentsFrom(origin, seq, 1).length > 0) return true;
+      throw error;
     }
   }
 }

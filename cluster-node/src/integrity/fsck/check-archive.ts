@@ -1,8 +1,10 @@
+import { toHex } from '@grapevine/shared/log/bytes.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { Archive, StoredObject } from '../../storage/archive/archive.ts';
 import { isArchiveFailure } from '../../storage/archive/archive-failure.ts';
 import { type ArchivedObject, blockEntries, objectsOf } from '../../storage/archive/blocks.ts';
-import { decodeObject, recordIn, type Segments } from '../../storage/archive/objects.ts';
+import { decodeObject, recordIn } from '../../storage/archive/objects.ts';
+import { waitsForExpiryPass } from '../../storage/retention/archived-remains.ts';
 import { readHeads } from '../../storage/store/head-record.ts';
 import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import type { Problems } from './problems.ts';
@@ -12,7 +14,8 @@ const maxAttempts = 3;
 
 /**
  * Checks that the archive has every body that was removed from this node, with the correct hash, and none that was erased. Reads all objects of
- * the archive. An object that is missing is no problem as long as this node has its bodies.
+ * the archive. An object that is missing is no problem as long as this node has its bodies, nor is an expired body
+ * that the node is going to erase.
  */
 export async function checkArchive(
   data: KeyValueReader,
@@ -23,32 +26,48 @@ export async function checkArchive(
   for (const { head } of readHeads(data)) {
     const { origin, size } = head;
     for (let start = 0; start + blockEntries <= size; start += blockEntries) {
-      try {
-        for (const object of objectsOf(data, origin, start) ?? []) await checkObject(archive, object, hash, problems);
-      } catch (error) {
-        problems.addError(`Archive of ${origin}/${start}`, error);
+      const objects = problems.attempt(`Archive of ${origin}/${start}`, () => objectsOf(data, origin, start));
+      for (const object of objects ?? []) {
+        const found = await getWithRetries(archive, object.name).catch((error: unknown) => {
+          problems.addError(`Object ${object.name}`, error);
+          return 'unreadable' as const;
+        });
+        if (found !== 'unreadable') checkObject(data, object, found, hash, problems);
       }
     }
   }
 }
 
-async function checkObject(
-  archive: Pick<Archive, 'get'>,
+function checkObject(
+  data: KeyValueReader,
   { name, segments }: ArchivedObject,
+  found: StoredObject | undefined,
   hash: TreeHash,
   problems: Problems,
-): Promise<void> {
-  const found = await getWithRetries(archive, name);
-  const stored: Segments = found === undefined ? new Map() : decodeObject(name, found);
+): void {
+  const { segments: stored, isDamaged } = decodeObject(found);
+  const lost: string[] = [];
   for (const segment of segments) {
     for (const [i, record] of segment.records.entries()) {
       const seq = segment.firstSeq + i;
       if (record.kind === 'entry') continue;
       const isStored = recordIn(stored, segment, seq, record.leafHash, hash) !== undefined;
-      if (isStored === (record.kind === 'archived')) continue;
-      const what = isStored ? 'still has the body of an erased entry' : 'lacks the body, and so does this node';
-      problems.add(`Entry ${segment.origin}/${seq}: object ${name} of the archive ${what}.`);
+      if (record.kind === 'archived' && !isStored) lost.push(toHex(record.leafHash));
+      if (record.kind === 'erased' && isStored && !waitsForExpiryPass(data, segment, seq)) {
+        problems.add(
+          `Entry ${segment.origin}/${seq}: object ${name} of the archive still has the body of an erased entry.`,
+        );
+      }
     }
+  }
+  if (lost.length > 0) {
+    const bodies = lost.length === 1 ? 'one body' : `${lost.length} bodies`;
+    const remedy = `Restore the object, or give these messages up: grapevine erase ${lost.join(' ')}`;
+    problems.add(`Object ${name} of the archive lacks ${bodies} that this node has removed. ${remedy}`);
+  } else if (isDamaged) {
+    problems.add(
+      `Object ${name} of the archive is damaged. No body is lost; the node replaces it when it next uses it.`,
+    );
   }
 }
 

@@ -27,6 +27,16 @@ describe('the erasure guard', () => {
     assert.ok(allows(guardOf(Number.POSITIVE_INFINITY), log.segment([{}, {}]).segment, 0));
   });
 
+  it('accepts entries whose bodies the archive has lost only from their writer, or once that is gone', () => {
+    const whole = log.segment([{}]).segment;
+    const bodiless = { ...whole, records: [{ kind: 'archived' }] };
+    const guard = guardOf(1_000);
+    isReachable = true;
+    assert.deepEqual([allows(guard, bodiless, 5_000), allows(guard, bodiless, 5_000, log.id)], [false, true]);
+    isReachable = false;
+    assert.deepEqual([allows(guard, bodiless, 6_000), allows(guard, bodiless, 16_000)], [false, true]);
+  });
+
   it('accepts incomplete segments only if they are older than the lowest age', () => {
     const guard = guardOf(60_000);
     isReachable = true;

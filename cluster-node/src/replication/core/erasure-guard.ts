@@ -30,6 +30,8 @@ interface Offered {
  * - segments that come from the node that wrote them;
  * - if that node is unreachable, segments that no peer has sent in full within `timeoutMs`, because the log could not
  *   grow otherwise.
+ *
+ * Entries whose bodies the archive has lost come with fields that no hash covers, so their age does not count.
  */
 export class ErasureGuard {
   readonly #smallestAgeMs: number;
@@ -52,8 +54,9 @@ export class ErasureGuard {
 
   /** Whether to accept a segment from the origin `sender`. The segment has been verified otherwise. */
   allows(segment: Segment, sender: string): boolean {
-    const last = segment.records.findLastIndex(({ kind }) => kind === 'erased');
+    const last = segment.records.findLastIndex(({ kind }) => kind !== 'entry');
     if (last === -1 || segment.origin === sender) return true;
+    if (segment.records.some(({ kind }) => kind === 'archived')) return this.#hasWaited(segment.origin);
     const ageMs = this.#now.wallMs - hlcMs(segmentFirstHlc(segment) + BigInt(last));
     return ageMs > this.#smallestAgeMs || this.#hasWaited(segment.origin);
   }

@@ -3,7 +3,7 @@ import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { CheckedSegment } from '../../storage/store/log-store.ts';
 import { Reassembly } from '../wire/fragments.ts';
 import type { PartialSegment, Piece, PullResponse, Push } from '../wire/messages.ts';
-import { decodeSegment, type Segment } from '../wire/segment.ts';
+import { decodeReceived, type Segment } from '../wire/segment.ts';
 import { FlowControl } from './flow-control.ts';
 import type { LogTips, RefusalReason } from './log-tips.ts';
 
@@ -293,7 +293,7 @@ function noneYet(): PulledSegments {
 
 function decodeOrUndefined(bytes: Uint8Array): Segment | undefined {
   try {
-    return decodeSegment(bytes);
+    return decodeReceived(bytes);
   } catch (error) {
     if (error instanceof DecodeError) return undefined;
     throw error;

@@ -2,7 +2,7 @@ import type { Logger } from 'pino';
 import type { ReplicaEffect, ReplicaEvent } from '../core/events.ts';
 import type { AheadVerifier } from '../crypto/ahead-verifier.ts';
 import type { MemberDigest } from '../wire/messages.ts';
-import { decodeSegment, type Segment } from '../wire/segment.ts';
+import { decodeReceived, type Segment } from '../wire/segment.ts';
 
 /**
  * Bytes in one chunk: some 700 small messages, which take the node about 10 ms. Up to two chunks are in memory: one that
@@ -73,7 +73,7 @@ export class CatchUpStream {
     let bytes = 0;
     for await (const segments of source(this.#effect.peer, this.#effect, this.#abort.signal)) {
       for (const segment of segments) {
-        chunk.push(decodeSegment(segment));
+        chunk.push(decodeReceived(segment));
         bytes += segment.length;
       }
       if (bytes < chunkBytes) continue;

@@ -1,5 +1,11 @@
-/** Entries whose bodies this node has moved to the archive. Other nodes never see them: they get the segment with its bodies. */
-import { decodeEntry, type Entry } from '@grapevine/shared/log/entry.ts';
+/**
+ * Entries whose bodies this node has moved to the archive. Other nodes get the segment with its bodies, unless the
+ * archive has lost them.
+ */
+import { equalBytes } from '@grapevine/shared/log/bytes.ts';
+import { DecodeError } from '@grapevine/shared/log/decode-error.ts';
+import { decodeEntry, type Entry, entryLimits } from '@grapevine/shared/log/entry.ts';
+import { isInternalTopic } from '@grapevine/shared/log/internal-topics.ts';
 
 /** What stays of an entry on the node. */
 export interface ArchivedRecord {
@@ -30,6 +36,22 @@ export function withoutBody(bytes: Uint8Array, { body }: Entry, leafHash: Uint8A
   fields.set(bytes.subarray(0, length));
   fields.fill(0, length - bodyLengthBytes);
   return { kind: 'archived', leafHash, fields, bodyLength: body.length };
+}
+
+/** Returns a record from a peer. Throws `DecodeError` unless a node could have archived such an entry. */
+export function requireArchivable(record: ArchivedRecord): ArchivedRecord {
+  const { topic, body } = decodeEntry(record.fields);
+  const { bodyLength } = record;
+  if (body.length === 0 && bodyLength > 0 && bodyLength <= entryLimits.body && !isInternalTopic(topic)) return record;
+  throw new DecodeError('Expected the fields of a message whose body is in the archive.');
+}
+
+/** Whether `record` is what remains of the entry with these bytes. No hash proves that for a record from a peer. */
+export function isRecordOf({ fields, bodyLength }: ArchivedRecord, bytes: Uint8Array): boolean {
+  const length = fields.length - bodyLengthBytes;
+  return (
+    bytes.length === fields.length + bodyLength && equalBytes(fields.subarray(0, length), bytes.subarray(0, length))
+  );
 }
 
 /** Throws `DecodeError` if the fields are not those of an entry. */

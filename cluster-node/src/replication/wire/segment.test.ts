@@ -123,8 +123,8 @@ describe('segment bytes', () => {
     wrongSize.writeUIntBE(8, countAt + 2, 6);
     assert.throws(() => decodeSegment(wrongSize), /size 7, found 8/);
     const wrongKind = Buffer.from(bytes);
-    wrongKind.writeUInt8(2, bytes.length - 33);
-    assert.throws(() => decodeSegment(wrongKind), /kind 0 or 1, found 2/);
+    wrongKind.writeUInt8(3, bytes.length - 33);
+    assert.throws(() => decodeSegment(wrongKind), /kind 0, 1 or 2, found 3/);
   });
 });
 

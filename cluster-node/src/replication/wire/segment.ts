@@ -6,7 +6,10 @@
  * head    = size u48 · root 32 · hlc u64 · publicKey 32 · signature 64
  * record  = 0 u8 · length u32 · entry bytes      an entry, see entry.ts
  *         | 1 u8 · leafHash 32                   an erased entry
+ *         | 2 u8 · leafHash 32 · bodyLength u32 · length u32 · entry bytes with an empty body
  * ```
+ *
+ * Records of kind 2 exist only between nodes, for entries whose bodies the archive has lost.
  *
  * Two or more records take at most 64 KiB together. A single record may have the maximum size of an entry. The entries of a
  * segment have consecutive clock values that end at `head.hlc`, so a segment spans at most 256 ticks. Reads of the topic
@@ -18,7 +21,7 @@ import { decodeEntry, type Entry, maxEntryBytes, writeEntry } from '@grapevine/s
 import { originLength, type SignedHead } from '@grapevine/shared/log/head.ts';
 import { pooledBytes } from '@grapevine/shared/log/pooled-bytes.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
-import { type ArchivedRecord, archivedEntry, type LocalEntry } from './archived-record.ts';
+import { type ArchivedRecord, archivedEntry, requireArchivable, type LocalEntry } from './archived-record.ts';
 
 /**
  * Consecutive entries of one origin, closed by a signed head. Nodes send and store the bytes that the origin produced
@@ -48,6 +51,7 @@ export const maxSharedRecordBytes = 64 * 1024;
 const version = 1;
 const entryKind = 0;
 const erasedKind = 1;
+const archivedKind = 2;
 const hashBytes = 32;
 const publicKeyBytes = 32;
 const signatureBytes = 64;
@@ -61,6 +65,13 @@ export const minSegmentBytes = headerBytes + 1 + hashBytes;
 
 /** Encodes a segment. Throws `RangeError` if its parts exceed the limits, which is a defect of the caller. */
 export function encodeSegment(segment: Omit<Segment, 'bytes'>): Uint8Array {
+  if (segment.records.some(({ kind }) => kind === 'archived'))
+    throw new RangeError('Expected a segment with its bodies.');
+  return encodeBodiless(segment);
+}
+
+/** Like `encodeSegment`, but for a segment that may lack archived bodies. Only `decodeReceived` accepts the result. */
+export function encodeBodiless(segment: Omit<Segment, 'bytes'>): Uint8Array {
   const { firstSeq, head, records } = segment;
   const recordBytes = records.reduce((sum, record) => sum + recordLength(record), 0);
   const error = limitError(firstSeq, head.size, records.length, recordBytes);
@@ -133,6 +144,14 @@ export function unsignedEntries(bytes: Uint8Array): Entry[] {
  * `DecodeError` for any bytes that `encodeSegment` does not produce. Does not verify the segment against the origin's tree.
  */
 export function decodeSegment(bytes: Uint8Array): Segment {
+  const segment = decodeReceived(bytes);
+  if (segment.records.some(({ kind }) => kind === 'archived'))
+    throw new DecodeError('Expected a segment with its bodies.');
+  return segment;
+}
+
+/** Like `decodeSegment`, but also accepts what `encodeBodiless` produces. */
+export function decodeReceived(bytes: Uint8Array): Segment {
   const reader = new ByteReader(bytes);
   const found = reader.u8();
   if (found !== version) throw new DecodeError(`Expected segment version ${version}, found ${found}.`);
@@ -251,6 +270,7 @@ function writeHeader(writer: ByteWriter, { origin, firstSeq, head, records }: Om
 }
 
 function recordLength(record: SegmentRecord): number {
+  if (record.kind === 'archived') return 1 + hashBytes + 4 + 4 + record.fields.length;
   return record.kind === 'entry' ? entryHeaderBytes + record.bytes.length : 1 + hashBytes;
 }
 
@@ -263,7 +283,11 @@ function writeRecord(writer: ByteWriter, record: SegmentRecord): void {
     writer.u32(record.bytes.length);
     writer.bytes(record.bytes);
   } else if (record.kind === 'archived') {
-    throw new RangeError('A segment without its bodies cannot be sent.');
+    writer.u8(archivedKind);
+    writer.bytes(record.leafHash);
+    writer.u32(record.bodyLength);
+    writer.u32(record.fields.length);
+    writer.bytes(record.fields);
   } else {
     writer.u8(erasedKind);
     writer.bytes(record.leafHash);
@@ -273,7 +297,11 @@ function writeRecord(writer: ByteWriter, record: SegmentRecord): void {
 function readRecord(reader: ByteReader): SegmentRecord {
   const kind = reader.u8();
   if (kind === erasedKind) return { kind: 'erased', leafHash: reader.bytes(hashBytes) };
-  if (kind !== entryKind) throw new DecodeError(`Expected a record of kind 0 or 1, found ${kind}.`);
+  if (kind === archivedKind) {
+    const [leafHash, bodyLength] = [reader.bytes(hashBytes), reader.u32()];
+    return requireArchivable({ kind: 'archived', leafHash, bodyLength, fields: reader.bytes(reader.u32()) });
+  }
+  if (kind !== entryKind) throw new DecodeError(`Expected a record of kind 0, 1 or 2, found ${kind}.`);
   const length = reader.u32();
   if (length > maxEntryBytes) {
     throw new DecodeError(`Expected an entry of at most ${maxEntryBytes} bytes, found ${length}.`);

@@ -1,7 +1,9 @@
+import { exposeGauge } from '@grapevine/shared/telemetry/scraped-metrics.ts';
 import type { Registry } from 'prom-client';
 import { scrapedMetrics } from '../../metrics/scraped-metrics.ts';
 import type { ArchiveReader } from './archive-reader.ts';
 import type { Archiver } from './archiver.ts';
+import type { BrokenObjects } from './broken-objects.ts';
 
 /** Exposes the space that the database uses. */
 export function observeUsedBytes(registry: Registry, usedBytes: () => number): void {
@@ -12,10 +14,23 @@ export function observeUsedBytes(registry: Registry, usedBytes: () => number): v
 /** Exposes the counters of the archive. Values are read when scraped. */
 export function observeArchive(
   registry: Registry,
-  { counts: archived }: Pick<Archiver, 'counts'>,
+  archiver: Pick<Archiver, 'counts' | 'backlogMs'>,
   { counts: read }: Pick<ArchiveReader, 'counts'>,
+  broken: Pick<BrokenObjects, 'count'>,
 ): void {
-  const { counter } = scrapedMetrics(registry);
+  const { counts: archived } = archiver;
+  const { counter, gauge } = scrapedMetrics(registry);
+  exposeGauge(registry, {
+    name: 'grapevine_archive_backlog_seconds',
+    help: 'For how long the oldest work for the archive has been due, by `work`: `storing` or `erasing`.',
+    labelNames: ['work'],
+    samples: () => Object.entries(archiver.backlogMs).map(([work, ms]) => [{ work }, ms / 1_000]),
+  });
+  gauge(
+    'grapevine_archive_broken_objects',
+    'Objects of the archive that this node has found missing, damaged or unreadable, and could not repair.',
+    () => broken.count,
+  );
   counter('grapevine_archive_stored_objects_total', 'Objects stored in the archive.', () => archived.uploads);
   counter('grapevine_archive_stored_bytes_total', 'Bytes stored in the archive.', () => archived.uploadedBytes);
   counter(

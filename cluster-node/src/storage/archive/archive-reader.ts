@@ -2,22 +2,27 @@ import { decodeEntry } from '@grapevine/shared/log/entry.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Logger } from 'pino';
-import type { ArchivedRecord } from '../../replication/wire/archived-record.ts';
-import type { Segment } from '../../replication/wire/segment.ts';
+import { type ArchivedRecord, isRecordOf } from '../../replication/wire/archived-record.ts';
+import { encodeBodiless, entryLength, type Segment } from '../../replication/wire/segment.ts';
 import { encodeStoredSegment } from '../store/archived-segment.ts';
+import { unlessDamaged } from '../store/damage.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import { segmentAt } from '../store/stored-log.ts';
 import { overheadBytes } from '../views/segment-cache.ts';
 import { type CompleteEntry, isComplete, type StoredEntry } from '../views/stored-entry.ts';
 import type { Archive } from './archive.ts';
 import { archiveFailure, isArchiveFailure } from './archive-failure.ts';
-import { objectNameOf } from './blocks.ts';
+import { objectNamed, objectNameOf } from './blocks.ts';
 import type { Bodies } from './bodies.ts';
+import type { BrokenObjects } from './broken-objects.ts';
 import { callMs } from './call-archive.ts';
 import { decodeObject, recordIn, type Segments } from './objects.ts';
 
 /** Objects that are fetched at the same time. Each may take 16 MiB of memory. */
 const maxFetches = 4;
+/** More are fetched at once if they are small: each message of a quiet topic may be in another object. */
+const maxSmallFetches = 16;
+const smallBytes = 1024 * 1024;
 /** Fetches that wait. Beyond that, reads fail at once instead of waiting longer than their callers do. */
 const maxWaiting = 4_096;
 /**
@@ -30,15 +35,26 @@ const stalledMs = 1_000;
 const maxCachedBytes = 32 * 1024 * 1024;
 /** Milliseconds between two log lines about failed reads. During an outage, every read of an old message fails. */
 const logEveryMs = 60_000;
+/** Broken objects that a node's report names. `grapevine fsck --archive` lists all. */
+const maxNamed = 10;
 
 interface Cached {
   readonly segments: Segments;
   readonly bytes: number;
 }
 
+/** A fetch that waits for its turn. */
+interface Waiting {
+  readonly name: string;
+  readonly start: () => void;
+  /** Found out only when it matters, because that takes reading the whole block from the disk. */
+  isSmall?: boolean;
+}
+
 export interface ArchiveReaderParts {
   readonly archive: Pick<Archive, 'get'>;
   readonly data: KeyValueReader;
+  readonly broken: Pick<BrokenObjects, 'has' | 'names' | 'suspect'>;
   readonly hash: TreeHash;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -53,7 +69,7 @@ export class ArchiveReader implements Bodies {
   readonly #cached = new Map<string, Cached>();
   #cachedBytes = 0;
   readonly #fetches = new Map<string, Promise<Segments>>();
-  readonly #waiting: (() => void)[] = [];
+  readonly #waiting: Waiting[] = [];
   #running = 0;
   /** Reads that wait for objects. */
   #reads = 0;
@@ -94,9 +110,21 @@ export class ArchiveReader implements Bodies {
     return local && this.#ifFetched(local, (segments) => this.#entryIn(segments, local, item));
   }
 
-  /** Returns the bytes of a segment as its origin signed it. If they are not here yet, starts to fetch them and returns undefined. */
+  /**
+   * Returns the bytes of a segment as its origin signed it. If they are not here yet, starts to fetch them and returns
+   * undefined. If its object is broken, returns it without the bodies, so that a peer gets the rest of the log.
+   */
   segment(local: Segment): Uint8Array | undefined {
-    return this.#ifFetched(local, (segments) => this.#restore(segments, local));
+    const name = objectNameOf(this.#parts.data, local);
+    if (name === undefined) return undefined;
+    const { broken } = this.#parts;
+    if (broken.has(name) && !this.#cached.has(name)) return encodeBodiless(local);
+    const restored = this.#ifFetched(local, (segments) => this.#restore(segments, local));
+    return restored ?? (broken.has(name) ? encodeBodiless(local) : undefined);
+  }
+
+  brokenObjects(): string[] {
+    return this.#parts.broken.names(maxNamed);
   }
 
   async fetchSegment(origin: string, seq: number): Promise<boolean> {
@@ -158,13 +186,21 @@ export class ArchiveReader implements Bodies {
 
   #recordIn(segments: Segments, local: Segment, seq: number, leafHash: Uint8Array): Uint8Array {
     const record = recordIn(segments, local, seq, leafHash, this.#parts.hash);
-    if (record !== undefined) return record.bytes;
+    const own = local.records[seq - local.firstSeq];
+    if (record !== undefined && (own?.kind !== 'archived' || isRecordOf(own, record.bytes))) return record.bytes;
     this.counts.refused += 1;
+    const name = this.#nameOf(local);
     // The archive may have a correct copy next time.
-    this.clear();
-    const failure = archiveFailure(`it lacks entry ${local.origin}/${seq} or has other bytes for it`);
+    this.#forget(name);
+    this.#parts.broken.suspect(name, true);
+    const failure = archiveFailure(`its object ${name} lacks entry ${seq} or has other bytes for it`);
     this.#logFailure(failure);
     throw failure;
+  }
+
+  #forget(name: string): void {
+    this.#cachedBytes -= this.#cached.get(name)?.bytes ?? 0;
+    this.#cached.delete(name);
   }
 
   #logFailure(error: unknown): void {
@@ -208,7 +244,7 @@ export class ArchiveReader implements Bodies {
   #fetch(name: string): Promise<Segments> {
     const known = this.#fetches.get(name);
     if (known !== undefined) return known;
-    const fetched = this.#inTurn(() => this.#get(name))
+    const fetched = this.#getInTurn(name)
       .catch((error: unknown) => {
         this.counts.failures += 1;
         this.#logFailure(error);
@@ -219,36 +255,64 @@ export class ArchiveReader implements Bodies {
     return fetched;
   }
 
-  async #inTurn<Result>(run: () => Promise<Result>): Promise<Result> {
-    if (this.#running >= maxFetches) {
-      if (this.#waiting.length >= maxWaiting) throw archiveFailure('too many reads are waiting for it');
-      await new Promise<void>((resolve) => this.#waiting.push(resolve));
-    } else this.#running += 1;
+  async #getInTurn(name: string): Promise<Segments> {
+    if (this.#waiting.length >= maxWaiting) throw archiveFailure('too many reads are waiting for it');
+    const { promise: turn, resolve: start } = Promise.withResolvers<void>();
+    this.#waiting.push({ name, start });
+    if (!this.#startNext()) await turn;
     try {
-      return await run();
+      return await this.#get(name);
     } finally {
-      const next = this.#waiting.shift();
-      if (next === undefined) this.#running -= 1;
-      else next();
+      this.#running -= 1;
+      while (this.#startNext());
     }
+  }
+
+  /** Gives the first waiting fetch its turn, if there is room for it. */
+  #startNext(): boolean {
+    const [next] = this.#waiting;
+    if (next === undefined || this.#running >= maxSmallFetches) return false;
+    if (this.#running >= maxFetches) {
+      next.isSmall ??= this.#isSmall(next.name);
+      if (!next.isSmall) return false;
+    }
+    this.#running += 1;
+    this.#waiting.shift();
+    next.start();
+    return true;
+  }
+
+  #isSmall(name: string): boolean {
+    const object = unlessDamaged(() => objectNamed(this.#parts.data, name));
+    let bytes = 0;
+    for (const segment of object?.segments ?? []) {
+      for (let seq = segment.firstSeq; seq < segment.head.size; seq++) bytes += entryLength(segment, seq);
+    }
+    return object !== undefined && bytes <= smallBytes;
   }
 
   async #get(name: string): Promise<Segments> {
     this.#owesSinceMs ??= this.#parts.clock.monotonicMs();
-    const found = await this.#parts.archive.get(name);
+    const { archive, broken } = this.#parts;
+    const found = await archive.get(name).catch((error: unknown) => {
+      broken.suspect(name, false);
+      throw error;
+    });
     this.#owesSinceMs = this.#running > 1 ? this.#parts.clock.monotonicMs() : undefined;
-    if (found === undefined) throw archiveFailure(`it has no object ${name}`);
+    if (found === undefined) {
+      broken.suspect(name, true);
+      throw archiveFailure(`it has no object ${name}`);
+    }
     this.counts.objects += 1;
     this.counts.bytes += found.bytes.length;
-    const segments = decodeObject(name, found);
+    const { segments } = decodeObject(found);
     let bytes = found.bytes.buffer.byteLength;
     for (const { records } of segments.values()) bytes += overheadBytes.segment + records.length * overheadBytes.record;
     this.#cached.set(name, { segments, bytes });
     this.#cachedBytes += bytes;
-    for (const [oldest, { bytes: size }] of this.#cached) {
+    for (const oldest of this.#cached.keys()) {
       if (this.#cachedBytes <= maxCachedBytes || this.#cached.size === 1) break;
-      this.#cached.delete(oldest);
-      this.#cachedBytes -= size;
+      this.#forget(oldest);
     }
     return segments;
   }

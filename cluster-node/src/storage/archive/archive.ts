@@ -4,7 +4,10 @@
  * succeeded, or may still succeed.
  */
 export interface Archive {
-  /** Rejects with `CONFIG_INVALID` if the servers cannot keep the promises of this interface. Resolves if they are unavailable. */
+  /**
+   * Rejects with `CONFIG_INVALID` if the servers refuse this node or cannot keep the promises of this interface, and
+   * with `ARCHIVE_UNAVAILABLE` if that is not known yet.
+   */
   check(): Promise<void>;
   /**
    * Stores an object durably. `replaces` is the object that the caller has read under this name, or undefined if there was none. Rejects if
@@ -36,6 +39,9 @@ export interface Orphan {
   /** With the name of its object, this is as safe as `purge`. Without it, the caller must be sure that the write has ended. */
   remove(name: string | undefined): Promise<void>;
 }
+
+/** No object has this name. Reading it shows whether the archive responds. */
+export const absentName = 'checks/absent/object';
 
 /** Largest object in bytes. A larger one is not from a node, and reading it could use up the memory. */
 export const maxObjectBytes = 32 * 1024 * 1024;

@@ -1,54 +1,22 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { ManualClock } from '@grapevine/shared/ports/clock.ts';
-import { createLogger } from '@grapevine/shared/telemetry/logging.ts';
-import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
 import { checkData } from '../../fsck.ts';
 import { checkArchive } from '../../integrity/fsck/check-archive.ts';
 import { Problems } from '../../integrity/fsck/problems.ts';
 import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
-import { Slice } from '../retention/slice.ts';
 import { noWork } from '../retention/unfinished-work.ts';
-import { segmentAt } from '../store/stored-log.ts';
-import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 import { archiveFailure } from './archive-failure.ts';
-import { ArchiveReader } from './archive-reader.ts';
 import { Archiver } from './archiver.ts';
+import { archivingNode } from './archiving-node.fixture.ts';
 import { MemoryArchive } from './memory-archive.fixture.ts';
 
 const checks = { hash: nodeTreeHash, verifier: nodeHeadVerifier };
 
-/** The database always uses far more than it may, so that everything is removed. */
-const alwaysTooMany = () => 1e12;
-
-/** A node with a log of its own, which it can move to `archive`. */
-async function openNode({ archive = new MemoryArchive(), work = noWork, usedBytes = alwaysTooMany } = {}) {
-  const clock = new ManualClock();
-  const { log, disk } = await MemoryLogStore.open(nodeTreeHash);
-  const own = new OriginLog('own');
+async function openNode({ archive = new MemoryArchive(), ...settings } = {}) {
   const warnings = [];
   const logger = { warn: ({ reason }) => warnings.push(reason) };
-  const reader = new ArchiveReader({ archive, data: log.flushed, hash: nodeTreeHash, clock, logger });
-  log.restoreWith((segment) => reader.segment(segment));
-  const parts = {
-    archive,
-    store: log,
-    usedBytes,
-    ownOrigin: own.id,
-    options: { maxDiskBytes: 1 },
-    work,
-    hash: nodeTreeHash,
-    clock,
-    logger: createLogger({ name: 'test', level: 'silent' }),
-    onDamage: (damage) => assert.fail(damage),
-    onErased: () => reader.clear(),
-  };
-  const archiver = new Archiver(parts);
-  const run = async () => {
-    while (await archiver.step());
-  };
-  return { clock, log, disk, own, reader, archiver, archive, run, parts, warnings };
+  return { ...(await archivingNode({ archive, logger, ...settings })), archive, warnings };
 }
 
 const page = (log) => log.views.page({ topic: 'news', limit: 1_000, direction: 'forward' }).items;
@@ -114,6 +82,19 @@ describe('archiving', () => {
     assert.deepEqual(codes, new Array(21).fill('ARCHIVE_UNAVAILABLE'));
   });
 
+  test('fetches more objects at once if they are small', async (t) => {
+    const node = await openNode();
+    const { log, own, reader, archive, run } = node;
+    const block = (bytes) =>
+      Array.from({ length: 32 }, () => own.segment(new Array(8).fill({ body: 'x'.repeat(bytes) })));
+    await log.commit([50, 50, 50, 50, 50, 50, 5_000].flatMap(block));
+    await run();
+    const get = t.mock.method(archive, 'get');
+    const read = reader.complete(node.page().filter(({ entry }) => entry.seq % 256 === 0));
+    assert.equal(get.mock.callCount(), 6);
+    assert.equal((await read).length, 7);
+  });
+
   test('fails reads with a retryable error while the archive is down or returns wrong data', async () => {
     const node = await openNode();
     const { log, reader, archive, run } = node;
@@ -163,15 +144,11 @@ describe('archiving', () => {
 
   test('erases messages from the archive, too', async () => {
     const node = await openNode();
-    const { log, disk, own, reader, archive, run, clock } = node;
+    const { log, disk, reader, archive, run, clock } = node;
     await fill(node);
     await run();
     const erased = page(log)[150];
-    await log.maintain((batch, indexes) => {
-      const slice = new Slice(batch, indexes, nodeTreeHash);
-      slice.erase(segmentAt(batch, own.id, 150), [150]);
-      assert.deepEqual(slice.damage, []);
-    });
+    await node.erase(150);
     const text = '150 150 150';
     const holds = () => archive.objects.values().some(({ bytes }) => Buffer.from(bytes).includes(text));
     assert.equal(holds(), true);
@@ -182,27 +159,19 @@ describe('archiving', () => {
     assert.equal((await reader.complete(page(log))).length, 599);
     assert.deepEqual(problemsOf(disk), []);
     // An object without any body left is deleted.
-    await log.maintain((batch, indexes) => {
-      for (const seq of [0, 100, 160, 161]) {
-        const segment = segmentAt(batch, own.id, seq);
-        const all = segment.records.map((_, i) => seq + i);
-        new Slice(batch, indexes, nodeTreeHash).erase(segment, all);
-      }
-    });
+    await node.erase(...Array.from({ length: 300 }, (_, seq) => seq));
     clock.advance(5_000);
     await run();
     assert.equal(archive.objects.size, 1);
   });
 
   test('changes nothing in a read-only archive, and erases from its copy afterwards', async () => {
-    const { log, own, archive, run, clock, parts } = await openNode();
+    const { log, own, archive, run, clock, parts, erase } = await openNode();
     await fill({ log, own });
     await run();
     const before = new Map(archive.objects);
     await log.commit([own.segment(messagesFrom(own.size, 256))]);
-    await log.maintain((batch, indexes) =>
-      new Slice(batch, indexes, nodeTreeHash).erase(segmentAt(batch, own.id, 150), [150]),
-    );
+    await erase(150);
     assert.equal(await new Archiver({ ...parts, isReadOnly: true }).step(), false);
     assert.deepEqual(archive.objects, before);
     clock.advance(5_000);
@@ -289,16 +258,16 @@ describe('archiving', () => {
       return problems.list();
     };
     assert.deepEqual(await check(), []);
-    await log.maintain((batch, indexes) =>
-      new Slice(batch, indexes, nodeTreeHash).erase(segmentAt(batch, own.id, 150), [150]),
-    );
+    await node.erase(150);
     const name = archive.objects.keys().next().value;
     assert.deepEqual(await check(), [
       `Entry ${own.id}/150: object ${name} of the archive still has the body of an erased entry.`,
     ]);
     archive.objects.delete(name);
-    const lacking = await check();
-    assert.equal(lacking.length, 101);
-    assert.equal(lacking[0], `Entry ${own.id}/0: object ${name} of the archive lacks the body, and so does this node.`);
+    const ids = page(log).flatMap(({ id, entry }) => (entry.seq < 300 ? id : []));
+    const remedy = `Restore the object, or give these messages up: grapevine erase ${ids.join(' ')}`;
+    assert.deepEqual(await check(), [
+      `Object ${name} of the archive lacks 299 bodies that this node has removed. ${remedy}`,
+    ]);
   });
 });

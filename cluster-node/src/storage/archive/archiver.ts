@@ -1,20 +1,22 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
-import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
-import type { Logger } from 'pino';
 import { BackgroundTask } from '../../background-task.ts';
+import type { CopySource } from '../../integrity/damage/repairer.ts';
 import type { Segment } from '../../replication/wire/segment.ts';
-import { firstArchived, forgetArchived, useArchive } from '../retention/archived-remains.ts';
+import { useArchive } from '../retention/archived-remains.ts';
 import { applyRemovals, type Removal, removableBodies, removalOf } from '../retention/body-remover.ts';
 import type { UnfinishedWork } from '../retention/unfinished-work.ts';
-import { DataDamage } from '../store/damage.ts';
+import { unlessDamaged } from '../store/damage.ts';
 import type { LogStore } from '../store/log-store.ts';
-import { treeOf } from '../store/stored-log.ts';
-import type { Archive } from './archive.ts';
-import { type ArchivedObject, blockEntries, blockStart, namesOfErased, objectsOf } from './blocks.ts';
-import { eraseFromObject, readStoredObject, storeObject } from './objects.ts';
+import { segmentAt, treeOf } from '../store/stored-log.ts';
+import { allOf } from './all-of.ts';
+import { type ArchivedObject, blockEntries, objectsOf } from './blocks.ts';
+import { ObjectEraser } from './object-eraser.ts';
+import { ObjectRepairer } from './object-repairer.ts';
+import { ObjectUpdater, type ObjectUpdaterParts } from './object-updater.ts';
+import { readBack } from './objects.ts';
 import { type OldBlock, OldBlocks } from './old-blocks.ts';
 import { removeOrphans } from './orphans.ts';
 import { readUploaded, writeUploaded } from './progress.ts';
@@ -26,8 +28,7 @@ export interface RemovalOptions {
   readonly removeAfterSeconds?: number | undefined;
 }
 
-export interface ArchiverParts {
-  readonly archive: Archive;
+export interface ArchiverParts extends ObjectUpdaterParts {
   readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
   /** Bytes that the database uses now, without free space in its file. */
   readonly usedBytes: () => number;
@@ -37,21 +38,19 @@ export interface ArchiverParts {
   /** While the archive is being copied, it must not change. The node only notes what it has to erase from the copy. */
   readonly isReadOnly?: boolean;
   readonly work: Pick<UnfinishedWork, 'isKnown' | 'isNeeded'>;
-  readonly hash: TreeHash;
   readonly clock: Clock;
-  readonly logger: Logger;
-  /** Called for segments that could not be read. */
-  readonly onDamage: (damage: DataDamage) => void;
-  /** Called after bodies were erased from the archive, so that no copy of them stays in memory. */
-  readonly onErased: () => void;
+  /** The copies that other nodes have of a segment. */
+  readonly copies: CopySource;
 }
 
 /** Time between passes in milliseconds. One that finds nothing to do takes a tenth of a millisecond. */
 const pauseMs = 250;
 /** Time after a failure, in milliseconds. */
 const retryMs = 1_000;
-/** Time between two passes that erase bodies, in milliseconds. Messages that expire one after another are in the same objects. */
-const erasePauseMs = 5_000;
+/** Time between two looks at the broken objects, in milliseconds. */
+const repairMs = 15_000;
+/** Nodes begin their passes over expired messages up to this much later than each other, in milliseconds. */
+const maxOffsetMs = 5 * 60_000;
 /** Time after which all logs are searched again for bodies that had to stay, in milliseconds. */
 const searchAgainMs = 10 * 60_000;
 /** Time between two searches for orphans, and after one that failed, in milliseconds. Each reads the descriptions of all objects. */
@@ -69,6 +68,8 @@ const batchBlocks = 16;
 /** Bytes of segments to verify before other work of the node continues: a millisecond. */
 const sliceBytes = 512 * 1024;
 
+const storing = { stores: true, erases: false };
+
 /** Bodies that can be removed, by segment. */
 interface Removable {
   readonly block: OldBlock;
@@ -83,20 +84,27 @@ interface Removable {
  * - It removes old bodies from the disk, after they were read back from the archive and verified. If the archive lacks any of them, this
  *   node stores them first, also those of other nodes' logs.
  * - It erases from the archive what was erased on this node. So every node cleans up what it has stored.
- * - It removes what interrupted writes have left.
+ * - It repairs broken objects, and removes what interrupted writes have left.
  */
 export class Archiver implements Stoppable {
   readonly name = 'archiver';
   readonly #task: BackgroundTask;
+  readonly #repairTask: BackgroundTask;
   readonly #orphansTask: BackgroundTask;
   /** Counts since the start. */
   readonly counts = { uploads: 0, uploadedBytes: 0, removedBytes: 0, failures: 0 };
   readonly #parts: ArchiverParts;
   readonly #blocks: OldBlocks;
+  readonly #updater: ObjectUpdater;
+  readonly #eraser: ObjectEraser;
+  readonly #repairer: ObjectRepairer;
+  /** The end of the last turn. Only the turns of one step and of one repair wait for it. */
+  #turn: Promise<unknown> = Promise.resolve();
   /** The end of the blocks of this node's own log that are on their way to the archive. */
   #uploadsEnd = 0;
   #searchAgainAtMs = 0;
-  #eraseAtMs = 0;
+  /** Suspects hurry the repairs, but the noted objects are not examined before this time. */
+  #repairAtMs = 0;
   /** Removals that the database may not show yet, oldest first. */
   #removals: { readonly ms: number; readonly bytes: number }[] = [];
   #isNoting = false;
@@ -104,20 +112,34 @@ export class Archiver implements Stoppable {
   constructor(parts: ArchiverParts) {
     this.#parts = parts;
     this.#blocks = new OldBlocks(parts.store.flushed, parts.onDamage);
+    const updater = new ObjectUpdater(parts);
+    this.#updater = updater;
+    const offsetMs = Number.parseInt(parts.ownOrigin.slice(0, 8), 16) % maxOffsetMs;
+    this.#eraser = new ObjectEraser({ ...parts, updater, offsetMs });
+    const data = parts.store.flushed;
+    this.#repairer = new ObjectRepairer({ ...parts, data, updater, inTurn: (work) => this.#inTurn(work) });
     this.#task = new BackgroundTask({
       name: this.name,
       everyMs: pauseMs,
       retryMs,
-      run: (stop) => this.#run(stop),
+      run: (stop) => this.#repeat(() => this.step(), stop),
       activity: 'archiving',
       logger: parts.logger,
     });
+    this.#repairTask = new BackgroundTask({
+      name: 'archive repairs',
+      everyMs: repairMs,
+      run: (stop) => this.#repeat(() => this.repair(), stop),
+      activity: 'repairing objects of the archive',
+      logger: parts.logger,
+    });
+    parts.broken.onSuspect = () => this.#repairTask.hurry(pauseMs);
     this.#orphansTask = new BackgroundTask({
       name: 'archive orphans',
       everyMs: orphansMs,
       retryMs: orphansRetryMs,
       run: async (stop) => {
-        await removeOrphans({ ...parts, data: parts.store.flushed }, stop);
+        await removeOrphans({ ...parts, data }, stop);
         return undefined;
       },
       activity: 'removing orphans from the archive',
@@ -127,56 +149,75 @@ export class Archiver implements Stoppable {
 
   start(): void {
     this.#task.start();
-    if (this.#parts.isReadOnly !== true) this.#orphansTask.start(retryMs);
+    if (this.#parts.isReadOnly === true) return;
+    this.#repairTask.start(retryMs);
+    this.#orphansTask.start(retryMs);
   }
 
   /** Waits for the blocks in progress. */
   async stop(): Promise<void> {
-    await Promise.all([this.#task.stop(), this.#orphansTask.stop()]);
+    await Promise.all([this.#task.stop(), this.#repairTask.stop(), this.#orphansTask.stop()]);
   }
 
-  async #run(stop: AbortSignal): Promise<undefined> {
+  /** For how long the oldest work has been due, in milliseconds: a block that is not stored, or an erasure. */
+  get backlogMs(): { readonly storing: number; readonly erasing: number } {
+    const { store, ownOrigin, clock } = this.#parts;
+    const end = readUploaded(store.flushed, ownOrigin) + blockEntries;
+    // If that segment is damaged, the block waits for its repair, and an earlier one tells since when.
+    const last = unlessDamaged(() => ({ segment: segmentAt(store.flushed, ownOrigin, end - 1) })) ?? {
+      segment: unlessDamaged(() => segmentAt(store.flushed, ownOrigin, end - blockEntries)),
+    };
+    const storing = last.segment === undefined ? 0 : Math.max(0, clock.wallMs() - hlcMs(last.segment.head.hlc));
+    return { storing, erasing: this.#eraser.backlogMs };
+  }
+
+  /**
+   * Gives each kind of work one turn, also if another one fails, and then rejects with the first failure. Returns
+   * whether more may be left to do.
+   */
+  async step(): Promise<boolean> {
+    // From now on, this node notes what it erases, also from objects that other nodes have stored.
+    if (!this.#isNoting) await this.#parts.store.maintain(useArchive);
+    this.#isNoting = true;
+    if (this.#parts.isReadOnly === true) return false;
+    const worked = await allOf([
+      this.#inTurn(() => this.#eraser.eraseUrgent()),
+      this.#inTurn(() => this.#eraser.eraseExpired()),
+      this.#inTurn(async () => (await allOf([this.#upload(), this.#remove()])).includes(true)),
+    ]);
+    return worked.includes(true);
+  }
+
+  /** Examines objects that reads have reported, and some of the broken ones. Returns whether to go on at once. */
+  async repair(): Promise<boolean> {
+    const { clock } = this.#parts;
+    const stop = this.#repairTask.stopSignal;
+    await this.#repairer.examineSuspects(stop);
+    if (clock.monotonicMs() < this.#repairAtMs) return false;
+    this.#repairAtMs = clock.monotonicMs() + repairMs / 2;
+    const hasRepaired = await this.#repairer.examineNoted(stop);
+    if (hasRepaired) this.#repairAtMs = 0;
+    return hasRepaired;
+  }
+
+  async #repeat(work: () => Promise<boolean>, stop: AbortSignal): Promise<undefined> {
     try {
-      while (!stop.aborted && (await this.step()));
+      while (!stop.aborted && (await work()));
     } catch (error) {
       this.counts.failures += 1;
       throw error;
     }
   }
 
-  /** Erases what is due, or else stores and removes some blocks. Returns whether more may be left to do. */
-  async step(): Promise<boolean> {
-    // From now on, this node notes what it erases, also from objects that other nodes have stored.
-    if (!this.#isNoting) await this.#parts.store.maintain(useArchive);
-    this.#isNoting = true;
-    if (this.#parts.isReadOnly === true) return false;
-    // Never while a body is on its way to the archive, which would then keep it.
-    if (await this.#erase()) return true;
-    const worked = await allOf([this.#upload(), this.#remove()]);
-    return worked.includes(true);
-  }
-
-  async #erase(): Promise<boolean> {
-    const { store, clock, archive, onErased } = this.#parts;
-    if (clock.monotonicMs() < this.#eraseAtMs) return false;
-    const found = firstArchived(store.flushed, (seq) => blockStart(seq) + blockEntries);
-    if (found === undefined) {
-      this.#eraseAtMs = clock.monotonicMs() + erasePauseMs;
-      return false;
-    }
-    const { origin, seqs } = found;
-    const names = new Set(
-      seqs.flatMap((seq) => this.#unlessDamaged(() => namesOfErased(store.flushed, origin, seq)) ?? []),
-    );
-    const tree = treeOf(store.flushed, origin);
-    for (const name of names) await eraseFromObject(archive, name, new Set(seqs), (seq) => tree.node(0, seq));
-    onErased();
-    await store.maintain((batch) => forgetArchived(batch, origin, seqs));
-    return true;
+  /** Nothing is erased while a body is on its way to the archive, which would then keep it. */
+  #inTurn<Result>(work: () => Promise<Result>): Promise<Result> {
+    const result = this.#turn.then(work);
+    this.#turn = result.catch(() => undefined);
+    return result;
   }
 
   async #upload(): Promise<boolean> {
-    const { store, archive, ownOrigin, hash } = this.#parts;
+    const { store, ownOrigin } = this.#parts;
     const start = readUploaded(store.flushed, ownOrigin);
     const objects: ArchivedObject[] = [];
     let end = start;
@@ -188,7 +229,9 @@ export class Archiver implements Stoppable {
     }
     this.#uploadsEnd = end;
     if (end === start) return false;
-    await allOf(objects.map(async (object) => this.#countUpload(await storeObject(archive, object, hash))));
+    await allOf(
+      objects.map(async (object) => this.#countUpload((await this.#updater.update(object, storing)).written)),
+    );
     await store.maintain((batch) => writeUploaded(batch, ownOrigin, end));
     return true;
   }
@@ -237,8 +280,11 @@ export class Archiver implements Stoppable {
   async #removeObject({ block, object, seqs }: Removable): Promise<void> {
     const { archive, store, hash, clock } = this.#parts;
     try {
-      const { stored, written } = await readStoredObject(archive, object, hash);
+      const { stored: before, written, isBroken } = await this.#updater.update(object, storing);
       this.#countUpload(written);
+      // Its bodies stay until a search after the repair finds them again.
+      if (isBroken) return;
+      const stored = written === 0 ? before : await readBack(archive, object);
       const removals: Removal[] = [];
       let verified = 0;
       for (const [segment, ofSegment] of seqs) {
@@ -265,27 +311,11 @@ export class Archiver implements Stoppable {
   }
 
   #objectsOf(origin: string, start: number): ArchivedObject[] | undefined {
-    return this.#unlessDamaged(() => objectsOf(this.#parts.store.flushed, origin, start));
-  }
-
-  /** Reports damage and returns undefined. The repair takes less time than the next search. */
-  #unlessDamaged<Result>(read: () => Result): Result | undefined {
-    try {
-      return read();
-    } catch (error) {
-      if (!(error instanceof DataDamage)) throw error;
-      this.#parts.onDamage(error);
-      return undefined;
-    }
+    const objects = this.#updater.local(() => objectsOf(this.#parts.store.flushed, origin, start));
+    return objects === 'damaged' ? undefined : objects;
   }
 }
 
 function bytesOf(segments: readonly Segment[]): number {
   return segments.reduce((sum, { bytes }) => sum + bytes.length, 0);
-}
-
-/** Like `Promise.all`, but waits for all of them before it rejects. */
-async function allOf<Result>(promises: readonly Promise<Result>[]): Promise<Result[]> {
-  await Promise.allSettled(promises);
-  return Promise.all(promises);
 }

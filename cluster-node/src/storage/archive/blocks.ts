@@ -6,6 +6,7 @@
  */
 import { toHex } from '@grapevine/shared/log/bytes.ts';
 import { entryLength, maxSharedRecordBytes, type Segment } from '../../replication/wire/segment.ts';
+import { unlessDamaged } from '../store/damage.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import { seqKey, seqOfKey } from '../store/keys.ts';
 import { decodeStoredSegment, segmentAt } from '../store/stored-log.ts';
@@ -16,6 +17,8 @@ export const blockEntries = 256;
 export interface ArchivedObject {
   readonly name: string;
   readonly segments: readonly Segment[];
+  /** Whether some may be missing, because they are in quarantine. */
+  readonly hasGaps: boolean;
 }
 
 export function blockStart(seq: number): number {
@@ -33,9 +36,19 @@ export function objectsOf(reader: KeyValueReader, origin: string, start: number)
   const segments = Array.from(reader.range('segments', range), ([key, bytes]) =>
     decodeStoredSegment(origin, seqOfKey(key), bytes),
   );
-  const large = segments.filter(isLarge).map((segment) => ({ name: largeName(segment), segments: [segment] }));
+  const large = segments.filter(isLarge).map(largeObject);
   const shared = segments.filter((segment) => !isLarge(segment));
-  return shared.length === 0 ? large : [{ name, segments: shared }, ...large];
+  return shared.length === 0
+    ? large
+    : [{ name, segments: shared, hasGaps: hasGaps(reader, start, segments) }, ...large];
+}
+
+/** The object with this name. Undefined if the log has no such object. Throws `DataDamage`. */
+export function objectNamed(reader: KeyValueReader, name: string): ArchivedObject | undefined {
+  const [, origin = '', large, seq] = /^(\w+)\/(large\/)?(\d+)-/.exec(name) ?? [];
+  if (large === undefined) return objectsOf(reader, origin, Number(seq))?.find((object) => object.name === name);
+  const segment = segmentAt(reader, origin, Number(seq));
+  return segment !== undefined && largeName(segment) === name ? largeObject(segment) : undefined;
 }
 
 /** The name of the object that has the bodies of a segment. Undefined or throws like `objectsOf`. */
@@ -43,25 +56,40 @@ export function objectNameOf(reader: KeyValueReader, segment: Segment): string |
   return isLarge(segment) ? largeName(segment) : blockName(reader, segment.origin, blockStart(segment.firstSeq));
 }
 
-/** The names of all objects that may have the body of an entry that was erased on this node. Returns or throws like `objectsOf`. */
-export function namesOfErased(reader: KeyValueReader, origin: string, seq: number): string[] {
+/** The name of the block's object for entry `seq`. Undefined or throws like `objectsOf`. */
+export function sharedNameAt(reader: KeyValueReader, origin: string, seq: number): string | undefined {
   const segment = segmentAt(reader, origin, seq);
-  if (segment === undefined) return [];
-  const name = blockName(reader, origin, blockStart(segment.firstSeq));
-  // Its length is not known any more.
-  const large = segment.records.length === 1 ? [largeName(segment)] : [];
-  return name === undefined ? large : [name, ...large];
+  return segment && blockName(reader, origin, blockStart(segment.firstSeq));
 }
 
-function blockName(reader: KeyValueReader, origin: string, start: number): string | undefined {
+/** The name of the object that entry `seq` has if it is large. Undefined if it cannot be. Throws `DataDamage`. */
+export function largeNameAt(reader: KeyValueReader, origin: string, seq: number): string | undefined {
+  const segment = segmentAt(reader, origin, seq);
+  return segment?.records.length === 1 ? largeName(segment) : undefined;
+}
+
+/** The name of the object of the block that starts at `start`. Undefined or throws like `objectsOf`. */
+export function blockName(reader: KeyValueReader, origin: string, start: number): string | undefined {
   // Segments have at most as many entries as a block, so the one with its last entry starts in it.
   const last = segmentAt(reader, origin, start + blockEntries - 1);
   return last && `${origin}/${start}-${toHex(last.head.root)}`;
 }
 
 /** Segments with more than one record are never that large. */
-function isLarge(segment: Segment): boolean {
+export function isLarge(segment: Segment): boolean {
   return segment.records.length === 1 && entryLength(segment, segment.firstSeq) > maxSharedRecordBytes;
+}
+
+function hasGaps(reader: KeyValueReader, start: number, segments: readonly Segment[]): boolean {
+  return segments.some(({ origin, firstSeq }, i) => {
+    if (i > 0) return firstSeq !== segments[i - 1]?.head.size;
+    // The last segment of the block before may reach into this one.
+    return firstSeq > start && unlessDamaged(() => segmentAt(reader, origin, start))?.head.size !== firstSeq;
+  });
+}
+
+function largeObject(segment: Segment): ArchivedObject {
+  return { name: largeName(segment), segments: [segment], hasGaps: false };
 }
 
 function largeName({ origin, firstSeq, head }: Segment): string {

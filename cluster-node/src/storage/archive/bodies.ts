@@ -12,6 +12,8 @@ export interface Bodies {
   ready(item: StoredEntry): CompleteEntry | undefined;
   /** Fetches the segment with entry `seq`, so that the log can return it. Resolves to false if its bodies are not archived. */
   fetchSegment(origin: string, seq: number): Promise<boolean>;
+  /** The names of the first few objects of the archive that this node has found broken. */
+  brokenObjects(): string[];
 }
 
 /** For nodes without an archive: all bodies are on disk. */
@@ -19,6 +21,7 @@ export const localBodies: Bodies = {
   complete: async (items) => items.map(requireBody),
   ready: requireBody,
   fetchSegment: async () => false,
+  brokenObjects: () => [],
 };
 
 function requireBody(item: StoredEntry): CompleteEntry {

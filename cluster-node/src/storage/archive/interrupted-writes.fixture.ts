@@ -1,20 +1,13 @@
 /** Tests that an archive loses nothing and keeps no erased text, whatever happens to its connections. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
-import { createLogger } from '@grapevine/shared/telemetry/logging.ts';
-import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
 import { type Fault, faultKinds, type Relay, randomFault } from '@grapevine/test/fixtures/relay.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { nodeTreeHash as hash } from '../../replication/crypto/node-tree-hash.ts';
-import { Slice } from '../retention/slice.ts';
-import { noWork } from '../retention/unfinished-work.ts';
-import { segmentAt } from '../store/stored-log.ts';
-import { MemoryLogStore } from '../views/memory-log-store.fixture.ts';
 import type { Archive } from './archive.ts';
 import { ArchiveReader } from './archive-reader.ts';
-import { Archiver } from './archiver.ts';
+import { archivingNode } from './archiving-node.fixture.ts';
 import { objectsOf } from './blocks.ts';
 import { removeOrphans } from './orphans.ts';
 
@@ -33,24 +26,8 @@ interface Engine {
 type OpenNode = () => ReturnType<typeof nodeWithOneBlock>;
 
 export async function nodeWithOneBlock({ relay, archive, contents }: Engine) {
-  const clock = new ManualClock();
-  const logger = createLogger({ name: 'test', level: 'silent' });
-  const { log } = await MemoryLogStore.open(hash);
-  const own = new OriginLog('own');
+  const { clock, log, own, archiver, parts, erase } = await archivingNode({ archive });
   await log.commit([own.segment(bodies.map((body) => ({ body })))]);
-  const archiver = new Archiver({
-    archive,
-    store: log,
-    usedBytes: () => 1e12,
-    ownOrigin: own.id,
-    options: { maxDiskBytes: 1 },
-    work: noWork,
-    hash,
-    clock,
-    logger,
-    onDamage: (damage) => assert.fail(damage),
-    onErased: () => undefined,
-  });
   const eventually = <Found>(what: string, run: () => Promise<Found>) => until(what, run, 90_000);
   return {
     relay,
@@ -61,16 +38,14 @@ export async function nodeWithOneBlock({ relay, archive, contents }: Engine) {
       eventually('the archiver has nothing left to do', async () => {
         clock.advance(5_000);
         while (await archiver.step());
+        while (await archiver.repair());
         return true;
       }),
-    erase: () =>
-      log.maintain((batch, indexes) =>
-        new Slice(batch, indexes, hash).erase(segmentAt(batch, own.id, erased) ?? assert.fail(), [erased]),
-      ),
+    erase: () => erase(erased),
     removeOrphans: () => removeOrphans({ archive, data: log.flushed, hash, clock }, new AbortController().signal),
     async read() {
       const { items } = log.views.page({ topic: 'news', limit: 1_000, direction: 'forward' });
-      const reader = new ArchiveReader({ archive, data: log.flushed, hash, clock, logger });
+      const reader = new ArchiveReader({ ...parts, data: log.flushed });
       const found = await eventually('the bodies can be read', () => reader.complete(items));
       assert.equal(reader.counts.objects, 1);
       return found.map(({ entry }) => Buffer.from(entry.body).toString());

@@ -6,7 +6,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { MoveReport } from '@grapevine/shared/contracts/archive-move.ts';
 import { archiveFailure, isArchiveFailure } from './archive-failure.ts';
 import type { NatsArchive } from './nats-archive.ts';
-import { readable } from './objects.ts';
+import { decodeObject } from './objects.ts';
 import { noBytes, type S3Bucket } from './s3-bucket.ts';
 import { checkBucket } from './s3-check.ts';
 
@@ -76,7 +76,8 @@ async function copy({ source, target, isQuick }: Move, name: string): Promise<'c
 
   const found = await source.get(name);
   if (found?.version !== version) throw archiveFailure('the object was changed while it was read');
-  if (found !== undefined && readable(name, found).size === 0) throw new Error('It is damaged in NATS.');
+  const { segments, isDamaged } = decodeObject(found);
+  if (found !== undefined && (isDamaged || segments.size === 0)) throw new Error('It is damaged in NATS.');
   const bytes = found?.bytes ?? noBytes;
   const isCopied = async (): Promise<boolean> => {
     const stored = await target.call(never, (signal) => target.read(name, signal));

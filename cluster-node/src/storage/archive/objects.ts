@@ -1,9 +1,10 @@
 /** Reads and changes the objects of the archive, each of which contains segments of one log. */
-import { equalBytes } from '@grapevine/shared/log/bytes.ts';
+import { ByteReader, equalBytes } from '@grapevine/shared/log/bytes.ts';
 import { DecodeError } from '@grapevine/shared/log/decode-error.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import { decodeSegment, encodeSegment, type Segment, type SegmentRecord } from '../../replication/wire/segment.ts';
-import { decodeFrames, encodeFrames } from '../../replication/wire/segment-frames.ts';
+import { encodeFrames } from '../../replication/wire/segment-frames.ts';
+import { encodeStoredSegment } from '../store/archived-segment.ts';
 import type { Archive, StoredObject } from './archive.ts';
 import { archiveFailure } from './archive-failure.ts';
 import type { ArchivedObject } from './blocks.ts';
@@ -11,14 +12,47 @@ import type { ArchivedObject } from './blocks.ts';
 /** The segments of an object by their first entries. They are not verified. */
 export type Segments = ReadonlyMap<number, Segment>;
 
-/** Decodes an object. Throws `ARCHIVE_UNAVAILABLE` if its bytes are not segments. */
-export function decodeObject(name: string, { bytes }: Pick<StoredObject, 'bytes'>): Segments {
+export interface DecodedObject {
+  /** Of a damaged object, those before the damage. */
+  readonly segments: Segments;
+  readonly isDamaged: boolean;
+}
+
+/** What has to be true for an object. */
+export interface Goal {
+  /** It has all bodies that this node has. */
+  readonly stores: boolean;
+  /** It has no body that this node has erased. */
+  readonly erases: boolean;
+}
+
+export interface UpdatedObject {
+  /** The object as it was read last, before any write. */
+  readonly stored: Segments;
+  /** Bytes that were written. */
+  readonly written: number;
+  /** Segments with bodies that neither this node nor the object has. */
+  readonly lacking: readonly Segment[];
+  /** Whether it lacks such bodies or is still damaged. The goal may not be reached then. */
+  readonly isBroken: boolean;
+}
+
+/** Writes of one update. It loses a race only if another node wins, and they all work towards the same content. */
+const maxWrites = 8;
+
+/** A missing object has no segments, and is not damaged. */
+export function decodeObject(found: Pick<StoredObject, 'bytes'> | undefined): DecodedObject {
+  const segments = new Map<number, Segment>();
+  const reader = new ByteReader(found?.bytes ?? new Uint8Array(0));
   try {
-    const segments = decodeFrames(bytes).map(decodeSegment);
-    return new Map(segments.map((segment) => [segment.firstSeq, segment]));
+    while (reader.remaining > 0) {
+      const segment = decodeSegment(reader.bytes(reader.u32()));
+      segments.set(segment.firstSeq, segment);
+    }
+    return { segments, isDamaged: false };
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error;
-    throw archiveFailure(`its object ${name} is damaged (${error.message})`, error);
+    return { segments, isDamaged: true };
   }
 }
 
@@ -34,40 +68,93 @@ export function recordIn(
   return record?.kind === 'entry' && equalBytes(hash.leaf(record.bytes), leafHash) ? record : undefined;
 }
 
+/** Returns a segment with those of its archived bodies that `copies` has with the correct hash. */
+export function withBodies(local: Segment, copies: Segments, hash: TreeHash): Segment {
+  if (!hasKind(local, 'archived')) return local;
+  const records = local.records.map((record, i) =>
+    record.kind === 'archived'
+      ? (recordIn(copies, local, local.firstSeq + i, record.leafHash, hash) ?? record)
+      : record,
+  );
+  return { ...local, records, bytes: encodeStoredSegment({ ...local, records }) };
+}
+
+export function hasKind({ records }: Segment, kind: SegmentRecord['kind']): boolean {
+  return records.some((record) => record.kind === kind);
+}
+
 /**
- * Makes sure that the archive has all bodies of an object that this node has. Bodies that only the archive has stay there. Resolves to the number
- * of bytes that were written, once the archive has confirmed them.
+ * Changes an object so that it reaches `goal`, and deletes it if no body is left. Bodies that only the archive has stay
+ * there. A damaged object is replaced only if no body is lost by that. To erase for good, call `Archive.purge` first,
+ * so that no earlier write can bring the bodies back.
  */
-export async function storeObject(archive: Archive, object: ArchivedObject, hash: TreeHash): Promise<number> {
-  const { name, segments } = object;
-  const found = await archive.get(name);
-  const present = readable(name, found);
-  if (hasAll(present, segments)) return 0;
-  const bytes = encodeFrames(segments.map((local) => merge(local, present, hash)));
-  try {
-    await archive.put(name, bytes, found);
-    return bytes.length;
-  } catch (failure) {
-    await archive.purge(name);
-    // The write may have succeeded, or another node may have stored the object at the same time.
-    if (hasAll(readable(name, await archive.get(name)), segments)) return 0;
-    throw failure;
+export async function updateObject(
+  archive: Archive,
+  object: ArchivedObject,
+  goal: Goal,
+  hash: TreeHash,
+): Promise<UpdatedObject> {
+  const { name } = object;
+  let found = await archive.get(name);
+  for (let writes = 1; ; writes++) {
+    const { next, ...state } = plan(object, decodeObject(found), goal, hash);
+    if (next === undefined) return { ...state, written: 0 };
+    try {
+      return { ...state, written: await write(archive, name, next, found) };
+    } catch (failure) {
+      await archive.purge(name);
+      // The write may have succeeded, or another node may have changed the object at the same time.
+      const before = found?.version;
+      found = await archive.get(name);
+      if (writes === maxWrites || (writes > 1 && found?.version === before)) throw failure;
+    }
   }
 }
 
-/** Reads an object that has all bodies that this node has. Stores what the archive lacks first; `written` is its length. */
-export async function readStoredObject(
-  archive: Archive,
-  object: ArchivedObject,
-  hash: TreeHash,
-): Promise<{ readonly stored: Segments; readonly written: number }> {
-  const { name, segments } = object;
-  const stored = readable(name, await archive.get(name));
-  if (hasAll(stored, segments)) return { stored, written: 0 };
-  const written = await storeObject(archive, object, hash);
-  const again = readable(name, await archive.get(name));
-  if (hasAll(again, segments)) return { stored: again, written };
+/** Reads an object back after a write. Throws `ARCHIVE_UNAVAILABLE` unless it has all bodies that this node has. */
+export async function readBack(archive: Archive, { name, segments }: ArchivedObject): Promise<Segments> {
+  const stored = decodeObject(await archive.get(name)).segments;
+  if (hasAll(stored, segments)) return stored;
   throw archiveFailure(`it returns other bytes for ${name} than this node has stored`);
+}
+
+interface Plan extends Omit<UpdatedObject, 'written'> {
+  /** The new content; undefined if the object stays as it is. */
+  readonly next: readonly Omit<Segment, 'bytes'>[] | undefined;
+}
+
+function plan(object: ArchivedObject, decoded: DecodedObject, goal: Goal, hash: TreeHash): Plan {
+  const { segments: stored } = decoded;
+  const known = object.segments.map((local) => withBodies(local, stored, hash));
+  const lacking = known.filter((segment) => hasKind(segment, 'archived'));
+  const isDamaged = decoded.isDamaged || lacking.some((segment) => hasBodyOf(stored, segment, 'archived'));
+  // The damaged bytes may be all that is left of a body, or the damage may be in this response only.
+  if (isDamaged && (lacking.length > 0 || object.hasGaps)) return { stored, lacking, isBroken: true, next: undefined };
+  const state = { stored, lacking, isBroken: lacking.length > 0 };
+  const byStart = new Map(known.map((segment) => [segment.firstSeq, segment]));
+  if (isDamaged || (goal.stores && !hasAll(stored, object.segments))) {
+    const inQuarantine = object.hasGaps ? [...stored.values()].filter(({ firstSeq }) => !byStart.has(firstSeq)) : [];
+    return { ...state, next: [...known.map(withoutLacking), ...inQuarantine].sort((a, b) => a.firstSeq - b.firstSeq) };
+  }
+  if (!goal.erases || !known.some((local) => hasBodyOf(stored, local, 'erased'))) return { ...state, next: undefined };
+  // Adds no bodies: another node may have erased one whose erasure has not reached this node yet.
+  return { ...state, next: Array.from(stored.values(), (copy) => withoutErased(copy, byStart.get(copy.firstSeq))) };
+}
+
+/** Returns the number of bytes that the archive has confirmed. */
+async function write(
+  archive: Archive,
+  name: string,
+  segments: readonly Omit<Segment, 'bytes'>[],
+  found: StoredObject | undefined,
+): Promise<number> {
+  if (found !== undefined && segments.every(({ records }) => records.every(({ kind }) => kind !== 'entry'))) {
+    await archive.delete(name, found);
+    return 0;
+  }
+  const bytes = encodeFrames(segments.map(encodeSegment));
+  await archive.put(name, bytes, found);
+  return bytes.length;
 }
 
 /** Whether an object has all bodies that these segments have on this node. */
@@ -87,47 +174,23 @@ function isSame(a: Uint8Array, b: Uint8Array): boolean {
   return Buffer.compare(a, b) === 0;
 }
 
-/** Removes the bodies of entries from an object, and the object if no others are left. When this resolves, no orphan of it has them either. */
-export async function eraseFromObject(
-  archive: Archive,
-  name: string,
-  seqs: ReadonlySet<number>,
-  leafOf: (seq: number) => Uint8Array,
-): Promise<void> {
-  // First, so that no earlier write can bring the bodies back after the read.
-  await archive.purge(name);
-  const found = await archive.get(name);
-  if (found === undefined) return;
-  const present = [...decodeObject(name, found).values()];
-  const isErased = ({ firstSeq }: Segment, i: number, record: SegmentRecord) =>
-    record.kind === 'entry' && seqs.has(firstSeq + i);
-  if (!present.some((segment) => segment.records.some((record, i) => isErased(segment, i, record)))) return;
-  const left = present.map((segment) => ({
-    ...segment,
-    records: segment.records.map(
-      (record, i): SegmentRecord =>
-        isErased(segment, i, record) ? { kind: 'erased', leafHash: leafOf(segment.firstSeq + i) } : record,
-    ),
-  }));
-  if (left.every(({ records }) => records.every(({ kind }) => kind !== 'entry'))) await archive.delete(name, found);
-  else await archive.put(name, encodeFrames(left.map(encodeSegment)), found);
+/** Whether an object has a body, correct or not, in a place where `local` has a record of this kind. */
+function hasBodyOf(stored: Segments, local: Segment, kind: SegmentRecord['kind']): boolean {
+  const copy = stored.get(local.firstSeq);
+  return local.records.some((record, i) => record.kind === kind && copy?.records[i]?.kind === 'entry');
 }
 
-/** A missing or damaged object counts as empty, so that it is replaced. */
-export function readable(name: string, found: Pick<StoredObject, 'bytes'> | undefined): Segments {
-  try {
-    return found === undefined ? new Map() : decodeObject(name, found);
-  } catch {
-    return new Map();
-  }
+function withoutLacking(segment: Segment): Omit<Segment, 'bytes'> {
+  const records = segment.records.map(
+    (record): SegmentRecord => (record.kind === 'archived' ? { kind: 'erased', leafHash: record.leafHash } : record),
+  );
+  return { ...segment, records };
 }
 
-function merge(local: Segment, present: Segments, hash: TreeHash): Uint8Array {
-  if (local.records.every(({ kind }) => kind === 'entry')) return local.bytes;
-  const records = local.records.map((record, i): SegmentRecord => {
-    if (record.kind === 'entry') return record;
-    const { leafHash } = record;
-    return recordIn(present, local, local.firstSeq + i, leafHash, hash) ?? { kind: 'erased', leafHash };
+function withoutErased(copy: Segment, local: Segment | undefined): Omit<Segment, 'bytes'> {
+  const records = copy.records.map((record, i) => {
+    const own = local?.records[i];
+    return own?.kind === 'erased' ? own : record;
   });
-  return encodeSegment({ ...local, records });
+  return { ...copy, records };
 }

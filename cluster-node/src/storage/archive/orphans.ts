@@ -3,13 +3,10 @@
 import { equalBytes } from '@grapevine/shared/log/bytes.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
-import type { Segment } from '../../replication/wire/segment.ts';
-import { encodeStoredSegment } from '../store/archived-segment.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
-import { treeOf } from '../store/stored-log.ts';
-import type { Archive } from './archive.ts';
+import type { Archive, Orphan } from './archive.ts';
 import { type ArchivedObject, blockStart, objectsOf } from './blocks.ts';
-import { eraseFromObject, readable, recordIn, type Segments, storeObject } from './objects.ts';
+import { decodeObject, type Segments, updateObject, withBodies } from './objects.ts';
 
 /** Age at which an incomplete orphan is removed, in milliseconds. Far more than a write takes and than clocks differ. */
 const abandonedMs = 24 * 3_600_000;
@@ -21,30 +18,35 @@ export interface OrphanParts {
   readonly clock: Clock;
 }
 
-/** Removes orphans, after their objects have got the bodies that they lack. Leaves those of logs that this node does not have completely. */
+/**
+ * Removes orphans, after their objects have got the bodies that they lack. Leaves those of logs that this node does not
+ * have completely. Goes on after one that fails, and then rejects with the first failure.
+ */
 export async function removeOrphans(parts: OrphanParts, stop: AbortSignal): Promise<void> {
+  const failures: unknown[] = [];
   for await (const orphan of parts.archive.orphans(stop)) {
-    const found = readable('orphan', orphan);
-    if (found.size > 0) {
-      const object = objectWith(parts.data, found);
-      if (object === undefined) continue;
-      await repair(parts, object, found);
-      await orphan.remove(object.name);
-    } else if (parts.clock.wallMs() - orphan.writtenMs > abandonedMs) await orphan.remove(undefined);
+    await removeOrphan(parts, orphan).catch((error: unknown) => {
+      failures[0] ??= error;
+    });
   }
+  if (failures.length > 0) throw failures[0];
 }
 
-async function repair({ archive, data, hash }: OrphanParts, object: ArchivedObject, found: Segments): Promise<void> {
-  const { name } = object;
-  await storeObject(archive, { name, segments: object.segments.map((local) => restored(local, found, hash)) }, hash);
+async function removeOrphan({ archive, data, hash, clock }: OrphanParts, orphan: Orphan): Promise<void> {
+  const { segments: found, isDamaged } = decodeObject(orphan);
+  if (isDamaged || found.size === 0) {
+    if (clock.wallMs() - orphan.writtenMs > abandonedMs) await orphan.remove(undefined);
+    return;
+  }
+  const object = objectWith(data, found);
+  if (object === undefined) return;
+  const segments = object.segments.map((local) => withBodies(local, found, hash));
+  const { isBroken } = await updateObject(archive, { ...object, segments }, { stores: true, erases: false }, hash);
+  // Another orphan of a broken object may have the bodies that it lacks.
+  if (!isBroken) await archive.purge(object.name);
   // Messages may have been erased while their bodies were on the way.
-  const segments = objectWith(data, found)?.segments ?? [];
-  const erased = segments.flatMap(({ firstSeq, records }) =>
-    records.flatMap(({ kind }, i) => (kind === 'erased' ? firstSeq + i : [])),
-  );
-  const [first] = segments;
-  if (first !== undefined)
-    await eraseFromObject(archive, name, new Set(erased), (seq) => treeOf(data, first.origin).node(0, seq));
+  await updateObject(archive, objectWith(data, found) ?? object, { stores: false, erases: true }, hash);
+  if (!isBroken) await orphan.remove(object.name);
 }
 
 /** The object that has all these segments on this node. */
@@ -55,12 +57,4 @@ function objectWith(data: KeyValueReader, found: Segments): ArchivedObject | und
   return objectsOf(data, first.origin, blockStart(first.firstSeq))?.find(({ segments }) =>
     all.every(({ head }) => segments.some((local) => equalBytes(local.head.root, head.root))),
   );
-}
-
-/** Returns a segment with those of its archived bodies that `found` has with the correct hash. */
-function restored(local: Segment, found: Segments, hash: TreeHash): Segment {
-  const records = local.records.map((record, i) =>
-    record.kind === 'archived' ? (recordIn(found, local, local.firstSeq + i, record.leafHash, hash) ?? record) : record,
-  );
-  return { ...local, records, bytes: encodeStoredSegment({ ...local, records }) };
 }

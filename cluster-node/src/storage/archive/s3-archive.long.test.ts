@@ -8,7 +8,7 @@ import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
 import { Relay } from '@grapevine/test/fixtures/relay.ts';
 import { patientTimes, S3Server } from '@grapevine/test/fixtures/s3-server.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
-import { maxObjectBytes } from './archive.ts';
+import { absentName, maxObjectBytes } from './archive.ts';
 import { archiveContract } from './archive-contract.fixture.ts';
 import { describeFaults, nodeWithOneBlock } from './interrupted-writes.fixture.ts';
 import { S3Archive } from './s3-archive.ts';
@@ -50,7 +50,28 @@ async function forwardTo(endpoint, { url, method, headers }, body, response) {
   return received.statusCode;
 }
 
+const refuse = (response, status, code) => response.writeHead(status).end(`<Error><Code>${code}</Code></Error>`);
+
 archiveContract('S3', open);
+
+const likeCeph = await proxy(
+  ({ headers }, response) => headers['if-match']?.includes('"') && refuse(response, 412, 'PreconditionFailed'),
+);
+archiveContract('a server that refuses ETags in quotes, as Ceph does', () => open({ endpoint: likeCeph }));
+
+let checksAtR2 = 0;
+const likeR2 = await proxy(({ method, url }, response) => {
+  if (method === 'PUT') response.setHeader('x-amz-version-id', '7e73');
+  if (url.includes(absentName)) checksAtR2 += 1;
+  return false;
+});
+archiveContract('a server that names versions in responses to writes, as R2 does', () => open({ endpoint: likeR2 }));
+
+test('versions in responses to writes do not make each write repeat the check', async () => {
+  const [archive, before] = [open({ endpoint: likeR2 }), checksAtR2];
+  for (const name of ['a', 'b', 'c']) await archive.put(name, one, undefined);
+  assert.equal(checksAtR2 - before, 1);
+});
 
 // A request may be silent for 3 s.
 describeFaults(
@@ -106,6 +127,17 @@ test('a purge writes nothing if no write can be on its way', async () => {
   assert.deepEqual(await Array.fromAsync(server.objects('quiet/')), []);
 });
 
+test('a purge writes nothing after a lost race, and only once for the writes before the start', async () => {
+  for (const ageMs of [0, quarterHourMs]) {
+    const archive = open({}, ageMs);
+    await archive.put('a', one, undefined);
+    const read = await archive.get('a');
+    await assert.rejects(archive.put('a', one, undefined));
+    await archive.purge('a');
+    assert.deepEqual(await archive.get('a'), read);
+  }
+});
+
 describe('the check', () => {
   const unconditional = { code: 'CONFIG_INVALID', message: /does not honour conditional writes/ };
   const versioned = { code: 'CONFIG_INVALID', message: /has versioning.*allowVersioning/ };
@@ -122,9 +154,34 @@ describe('the check', () => {
   }
 
   test('refuses a server that does not implement conditions', async () => {
-    const refuse = (response) => response.writeHead(501).end('<Error><Code>NotImplemented</Code></Error>');
-    const endpoint = await proxy(({ method }, response) => method === 'PUT' && refuse(response));
+    const endpoint = await proxy(({ method }, response) => method === 'PUT' && refuse(response, 501, 'NotImplemented'));
     await assert.rejects(open({ endpoint }).check(), unconditional);
+  });
+
+  test('refuses a bucket that does not exist', () =>
+    assert.rejects(open({ bucket: 'missing' }).check(), { code: 'CONFIG_INVALID', message: /does not exist. Create/ }));
+
+  test('names a missing permission, also if the object of an earlier check exists', async () => {
+    await open({ prefix: 'denied/' }).check();
+    const lacks = { put: ({ method }) => method === 'PUT', list: ({ url }) => !url.includes('checks/test') };
+    for (const isDenied of Object.values(lacks)) {
+      const endpoint = await proxy((request, response) => isDenied(request) && refuse(response, 403, 'AccessDenied'));
+      const message = /AccessDenied.*s3:PutObject.*s3:ListBucket/;
+      await assert.rejects(open({ endpoint, prefix: 'denied/' }).check(), { code: 'CONFIG_INVALID', message });
+    }
+  });
+
+  test('does not take an outage for a wrong configuration', async () => {
+    const outages = [
+      (response) => refuse(response, 503, 'ServiceUnavailable'),
+      (response) => refuse(response, 403, 'ExpiredToken'),
+      (response) => response.writeHead(403).end('<html><body>Maintenance</body></html>'),
+      (response) => response.writeHead(403).end(),
+    ];
+    for (const respond of outages) {
+      const endpoint = await proxy((_, response) => respond(response));
+      await assert.rejects(open({ endpoint }).check(), { code: 'ARCHIVE_UNAVAILABLE' });
+    }
   });
 
   test('refuses a bucket with versioning, also one that gets it later, unless that is allowed', async () => {
@@ -144,7 +201,7 @@ describe('the check', () => {
   test('is repeated once the server is available', async () => {
     const relay = resources.use(await Relay.start(await lastingPort()));
     const archive = open({ endpoint: `http://${relay.address}` });
-    await archive.check();
+    await assert.rejects(archive.check(), { code: 'ARCHIVE_UNAVAILABLE' });
     await assert.rejects(archive.put('a', one, undefined), { code: 'ARCHIVE_UNAVAILABLE' });
     relay.targetPort = Number(new URL(server.endpoint).port);
     await until(() => archive.put('a', one, undefined).then(() => true));

@@ -1,11 +1,12 @@
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Archive, Orphan, StoredObject } from './archive.ts';
-import { isArchiveFailure } from './archive-failure.ts';
 import { defaultS3Times, noBytes, S3Bucket, type S3Options, type Write } from './s3-bucket.ts';
 import { checkBucket } from './s3-check.ts';
 
 /** How long S3 accepts a signed request, in milliseconds. */
 const signatureMs = 15 * 60_000;
+/** Names in `#renewed`, some megabytes. Further objects are only purged more often than they need to be. */
+const maxRenewed = 16_384;
 
 /** An archive in a bucket of S3. It writes only after the bucket has passed its check. */
 export class S3Archive implements Archive {
@@ -18,6 +19,8 @@ export class S3Archive implements Archive {
   readonly #unconfirmed = new Set<string>();
   /** Until then, writes that this node sent before its start may arrive, for any object. */
   readonly #earlierWritesEndMs: number;
+  /** Objects that those writes can no longer reach, because they have had a new version since the start. */
+  readonly #renewed = new Set<string>();
 
   /** `client` tells the checks of different processes apart. */
   constructor(options: S3Options, client: string, clock: Clock, times = defaultS3Times) {
@@ -27,10 +30,12 @@ export class S3Archive implements Archive {
     this.#earlierWritesEndMs = clock.monotonicMs() + signatureMs;
   }
 
-  async check(): Promise<void> {
-    await this.#requireChecked().catch((error: unknown) => {
-      if (!isArchiveFailure(error)) throw error;
+  check(): Promise<void> {
+    this.#checked ??= checkBucket(this.#bucket, this.#client, this.#closed.signal).catch((error: unknown) => {
+      this.#checked = undefined;
+      throw error;
     });
+    return this.#checked;
   }
 
   put(name: string, bytes: Uint8Array, replaces: StoredObject | undefined): Promise<void> {
@@ -54,12 +59,12 @@ export class S3Archive implements Archive {
 
   /** Gives the object a new version, so that S3 refuses writes that are still on their way. */
   async purge(name: string): Promise<void> {
-    if (!this.#unconfirmed.has(name) && this.#clock.monotonicMs() >= this.#earlierWritesEndMs) return;
+    if (!this.#unconfirmed.has(name) && !this.#mayGetEarlierWrite(name)) return;
     await this.#change(async (signal) => {
       const found = await this.#bucket.read(name, signal);
       // If this is refused, the version has changed too.
       await this.#write(name, { bytes: found?.bytes ?? noBytes, replaces: found?.version }, signal);
-      this.#unconfirmed.delete(name);
+      this.#noteNewVersion(name);
     });
   }
 
@@ -72,26 +77,35 @@ export class S3Archive implements Archive {
   }
 
   async #change(run: (signal: AbortSignal) => Promise<void>): Promise<void> {
-    await this.#requireChecked();
+    await this.check();
     await this.#bucket.call(this.#closed.signal, run);
   }
 
   /** Returns false if the object has another version. */
   async #write(name: string, write: Write, signal: AbortSignal): Promise<boolean> {
+    const wasUnconfirmed = this.#unconfirmed.has(name);
     this.#unconfirmed.add(name);
     const written = await this.#bucket.write(name, write, signal);
-    if (written === undefined) return false;
-    this.#unconfirmed.delete(name);
+    if (written === undefined) {
+      // A key never returns to an earlier state, so no other attempt of this write can succeed either.
+      if (!wasUnconfirmed) this.#unconfirmed.delete(name);
+      return false;
+    }
+    this.#noteNewVersion(name);
     // Versioning was turned on after the check.
-    if (written.isVersioned && !this.#bucket.options.allowVersioning) this.#checked = undefined;
+    if (written.isVersioned && !this.#bucket.habits.namesVersionsAnyway && !this.#bucket.options.allowVersioning)
+      this.#checked = undefined;
     return true;
   }
 
-  #requireChecked(): Promise<void> {
-    this.#checked ??= checkBucket(this.#bucket, this.#client, this.#closed.signal).catch((error: unknown) => {
-      this.#checked = undefined;
-      throw error;
-    });
-    return this.#checked;
+  #noteNewVersion(name: string): void {
+    this.#unconfirmed.delete(name);
+    if (this.#mayGetEarlierWrite(name) && this.#renewed.size < maxRenewed) this.#renewed.add(name);
+  }
+
+  #mayGetEarlierWrite(name: string): boolean {
+    if (this.#clock.monotonicMs() < this.#earlierWritesEndMs) return !this.#renewed.has(name);
+    this.#renewed.clear();
+    return false;
   }
 }

@@ -30,8 +30,16 @@ export interface Write {
 
 export interface Written {
   readonly version: string;
-  /** Whether the bucket keeps the version that was replaced. */
+  /** Whether the response names a version, as those of a bucket with versioning do. */
   readonly isVersioned: boolean;
+}
+
+/** How a server differs from Amazon's. `checkBucket` finds that out. */
+export interface Habits {
+  /** It refuses an ETag in quotes in `If-Match`, as Ceph does. */
+  wantsBareTags: boolean;
+  /** It names a version in responses to writes although it keeps none, as Cloudflare R2 does. */
+  namesVersionsAnyway: boolean;
 }
 
 export const noBytes = new Uint8Array(0);
@@ -50,6 +58,7 @@ export const defaultS3Times: S3Times = { callMs, silenceMs: 3_000 };
 /** Requests to one bucket. The library repeats each up to twice, and stops when `signal` is aborted. */
 export class S3Bucket {
   readonly options: S3Options;
+  readonly habits: Habits = { wantsBareTags: false, namesVersionsAnyway: false };
   readonly #client: S3Client;
   readonly #callMs: number;
 
@@ -93,12 +102,19 @@ export class S3Bucket {
     return found === undefined ? undefined : { version: writtenOf(found).version, label: found.Metadata?.[labelKey] };
   }
 
+  /** Whether a read of the key names a version. */
+  async isVersioned(name: string, abortSignal: AbortSignal): Promise<boolean> {
+    return (await this.#get(name, abortSignal))?.isVersioned === true;
+  }
+
   /** Returns undefined if the key has another version. */
   async write(name: string, { bytes, replaces, label }: Write, abortSignal: AbortSignal): Promise<Written | undefined> {
     const body = Buffer.concat([randomBytes(nonceBytes), bytes]);
     const command = new PutObjectCommand({
       ...this.#placeOf(name),
-      ...(replaces === undefined ? { IfNoneMatch: '*' } : { IfMatch: replaces }),
+      ...(replaces === undefined
+        ? { IfNoneMatch: '*' }
+        : { IfMatch: this.habits.wantsBareTags ? replaces.replaceAll('"', '') : replaces }),
       ...(label === undefined ? {} : { Metadata: { [labelKey]: label } }),
       Body: body,
     });

@@ -1,52 +1,124 @@
 /**
- * Erased messages whose bodies may still be in the archive. They are in `meta` as `"archive without " · origin 16 · seq u48` until the archive has
- * been cleaned. `"archive used"` marks the data of nodes that have an archive; others need no notes.
+ * Notes about erased messages whose bodies may still be in the archive. They stay in `meta` until it has been cleaned:
+ *
+ * ```
+ * "archive used"                                 marks the data of nodes that have an archive; others need no notes
+ * "archive without " · origin 16 · seq u48       an urgent erasure; empty if the message may have an object of its own
+ * "archive expired " · origin 16 · start u48  →  looks u8 · isQuiet u8: a block in which messages were erased
+ * ```
  */
 import { toHex } from '@grapevine/shared/log/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
+import type { Segment } from '../../replication/wire/segment.ts';
+import { blockStart, isLarge } from '../archive/blocks.ts';
 import type { Batch } from '../store/batch.ts';
 import type { KeyRange, KeyValueReader } from '../store/key-value.ts';
-import { afterPrefix, metaKey, seqKey, seqOfKey } from '../store/keys.ts';
+import { afterPrefix, metaKey, seqKey, seqOfKey, successor } from '../store/keys.ts';
 
 const mark = metaKey('archive used');
-const prefix = metaKey('archive without ');
+const urgentPrefix = metaKey('archive without ');
+const expiryPrefix = metaKey('archive expired ');
 /** The mark and all notes. */
 export const archiveNotes: KeyRange = { from: metaKey('archive '), to: afterPrefix(metaKey('archive ')) };
 
+export interface NotePlace {
+  readonly origin: string;
+  readonly seq: number;
+}
+
+export interface UrgentNote extends NotePlace {
+  /** Whether the message may have an object of its own. Once it is erased, its length is not known any more. */
+  readonly mayBeLarge: boolean;
+}
+
+/** `seq` is the start of the block. */
+export interface ExpiryNote extends NotePlace {
+  /** How often `markLookedAt` was called for it. */
+  readonly looks: number;
+  /** Whether no message of the block was erased since the last such call. */
+  readonly isQuiet: boolean;
+}
+
 /** Makes the node note from now on which messages it erases. */
 export function useArchive(batch: Batch): void {
-  if (batch.get('meta', mark) === undefined) batch.put('meta', mark, new Uint8Array(0));
+  if (!usesArchive(batch)) batch.put('meta', mark, new Uint8Array(0));
 }
 
-/** Notes that entry `seq` was erased. */
-export function noteArchived(batch: Batch, origin: string, seq: number): void {
-  if (batch.get('meta', mark) !== undefined) batch.put('meta', keyOf(origin, seq), new Uint8Array(0));
-}
-
-/** The first noted message, and the others of its log up to and excluding the entry that `endOf` returns for it. */
-export function firstArchived(
-  reader: KeyValueReader,
-  endOf: (seq: number) => number,
-): { readonly origin: string; readonly seqs: readonly number[] } | undefined {
-  let origin: string | undefined;
-  let end = 0;
-  const seqs: number[] = [];
-  for (const [key] of reader.range('meta', { from: prefix, to: afterPrefix(prefix) })) {
-    const place = key.subarray(prefix.length);
-    const seq = seqOfKey(place);
-    const found = toHex(place.subarray(0, originLength));
-    origin ??= found;
-    if (seqs.length === 0) end = endOf(seq);
-    if (found !== origin || seq >= end) break;
-    seqs.push(seq);
+/** Notes that a message is being erased from `segment`, for whatever reason. */
+export function noteArchived(batch: Batch, segment: Segment): void {
+  if (!usesArchive(batch)) return;
+  const { origin, firstSeq: seq } = segment;
+  // A large message shares its object with no other, so waiting would save no request.
+  if (isLarge(segment)) {
+    batch.put('meta', keyOf(urgentPrefix, { origin, seq }), new Uint8Array(0));
+    return;
   }
-  return origin === undefined ? undefined : { origin, seqs };
+  const key = keyOf(expiryPrefix, { origin, seq: blockStart(seq) });
+  const [looks = 0, isQuiet] = batch.get('meta', key) ?? [];
+  if (isQuiet !== 0) batch.put('meta', key, Uint8Array.of(looks, 0));
 }
 
-export function forgetArchived(batch: Batch, origin: string, seqs: readonly number[]): void {
-  for (const seq of seqs) batch.delete('meta', keyOf(origin, seq));
+/** Notes that the erasure of a message was requested, also of one that has expired before. */
+export function noteUrgent(batch: Batch, place: NotePlace): void {
+  const key = keyOf(urgentPrefix, place);
+  if (usesArchive(batch) && batch.get('meta', key) === undefined) batch.put('meta', key, Uint8Array.of(0));
 }
 
-function keyOf(origin: string, seq: number): Uint8Array {
+/** Whether an erased entry of `segment` has only expired, and its block waits for the next pass. */
+export function waitsForExpiryPass(reader: KeyValueReader, { origin, firstSeq }: Segment, seq: number): boolean {
+  const has = (key: Uint8Array): boolean => reader.get('meta', key) !== undefined;
+  return has(keyOf(expiryPrefix, { origin, seq: blockStart(firstSeq) })) && !has(keyOf(urgentPrefix, { origin, seq }));
+}
+
+export function* urgentNotes(reader: KeyValueReader, after: NotePlace | undefined): Generator<UrgentNote> {
+  for (const [place, value] of notes(reader, urgentPrefix, after)) yield { ...place, mayBeLarge: value.length === 0 };
+}
+
+export function* expiryNotes(reader: KeyValueReader, after: NotePlace | undefined): Generator<ExpiryNote> {
+  for (const [place, [looks = 0, isQuiet]] of notes(reader, expiryPrefix, after)) {
+    yield { ...place, looks, isQuiet: isQuiet === 1 };
+  }
+}
+
+export function markLookedAt(batch: Batch, blocks: readonly ExpiryNote[]): void {
+  for (const block of blocks) {
+    batch.put('meta', keyOf(expiryPrefix, block), Uint8Array.of(Math.min(block.looks + 1, 0xff), 1));
+  }
+}
+
+/** Keeps notes that have turned out to be about large messages since they were read. */
+export function forgetUrgent(batch: Batch, done: readonly UrgentNote[]): void {
+  for (const note of done) {
+    const key = keyOf(urgentPrefix, note);
+    if (note.mayBeLarge || batch.get('meta', key)?.length !== 0) batch.delete('meta', key);
+  }
+}
+
+/** Keeps the notes of blocks in which another message was erased since `markLookedAt`. */
+export function forgetExpiry(batch: Batch, done: readonly NotePlace[]): void {
+  for (const block of done) {
+    const key = keyOf(expiryPrefix, block);
+    if (batch.get('meta', key)?.[1] === 1) batch.delete('meta', key);
+    else batch.put('meta', key, Uint8Array.of(0, 0));
+  }
+}
+
+function usesArchive(batch: Batch): boolean {
+  return batch.get('meta', mark) !== undefined;
+}
+
+function* notes(
+  reader: KeyValueReader,
+  prefix: Uint8Array,
+  after: NotePlace | undefined,
+): Generator<[NotePlace, Uint8Array]> {
+  const from = after === undefined ? prefix : successor(keyOf(prefix, after));
+  for (const [key, value] of reader.range('meta', { from, to: afterPrefix(prefix) })) {
+    const place = key.subarray(prefix.length);
+    yield [{ origin: toHex(place.subarray(0, originLength)), seq: seqOfKey(place) }, value];
+  }
+}
+
+function keyOf(prefix: Uint8Array, { origin, seq }: NotePlace): Uint8Array {
   return Buffer.concat([prefix, seqKey(origin, seq)]);
 }

@@ -5,10 +5,13 @@
 import type { Batch } from '../store/batch.ts';
 import type { KeyValueReader, Place } from '../store/key-value.ts';
 import { afterPrefix, metaKey, seqKey } from '../store/keys.ts';
+import { noteUrgent } from './archived-remains.ts';
 
 const prefix = metaKey('remains ');
 
+/** Notes an erasure on request, whose text has to leave the node's files and the archive within seconds. */
 export function noteRemains(batch: Batch, origin: string, seq: number): void {
+  noteUrgent(batch, { origin, seq });
   batch.put('meta', Buffer.concat([prefix, seqKey(origin, seq)]), new Uint8Array(0));
 }
 

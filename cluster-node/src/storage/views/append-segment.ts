@@ -1,4 +1,5 @@
 import { TileWriter } from '@grapevine/shared/merkle/tiles.ts';
+import { encodeStoredSegment } from '../store/archived-segment.ts';
 import type { Batch } from '../store/batch.ts';
 import { encodeHeadRecord, readHead } from '../store/head-record.ts';
 import type { Indexes } from '../store/indexes.ts';
@@ -15,7 +16,9 @@ export function appendSegment(batch: Batch, indexes: Indexes, checked: CheckedSe
   const { origin, firstSeq, head } = segment;
   indexes.reserve(batch, segment.records.length);
   const ordinal = readHead(batch, origin)?.ordinal ?? indexes.ordinals.assign(batch, origin);
-  batch.put('segments', seqKey(origin, firstSeq), segment.bytes);
+  // A peer sends a segment without its bodies if the archive has lost them.
+  const isBodiless = segment.records.some(({ kind }) => kind === 'archived');
+  batch.put('segments', seqKey(origin, firstSeq), isBodiless ? encodeStoredSegment(segment) : segment.bytes);
   const tiles = new TileWriter((group, tile) => batch.get('tiles', tileKey(origin, group, tile)));
   for (const { level, first, hashes } of nodes) tiles.add(level, first, hashes);
   for (const { group, tile, bytes } of tiles.take()) batch.put('tiles', tileKey(origin, group, tile), bytes);

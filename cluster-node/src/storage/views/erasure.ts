@@ -51,7 +51,7 @@ export function eraseEntries(
     records[seq - firstSeq] = { kind: 'erased', leafHash };
     const { topic, author, idempotencyKey } = entry;
     // Other nodes need their records, and only results contain texts of users.
-    if (!isInternalTopic(topic) || topic === resultsTopic) noteArchived(batch, origin, seq);
+    if (!isInternalTopic(topic) || topic === resultsTopic) noteArchived(batch, segment);
     const bytes = entryLength(segment, seq);
     erased.push({ topic, bytes });
     const key = seqKey(origin, seq);
