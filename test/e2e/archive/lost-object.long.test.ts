@@ -39,7 +39,7 @@ test('a node joins past lost objects, and reads their messages once they are res
     'the new node has all logs',
     async () => (await second.api.root()).root === (await first.api.root()).root,
   );
-  assert.ok((await metric(second, 'grapevine_catch_up_entries')) > 256);
+  assert.ok((await metric(second, 'grapevine_catch_up_messages_total')) > 256);
   assert.equal((await second.api.messages([ids[1_200]]))[0].body, bodies[1_200]);
   for (const i of [101, 900])
     assert.match((await second.api.raw(`/v1/messages/${ids[i]}`)).text, /ARCHIVE_UNAVAILABLE/);

@@ -65,7 +65,7 @@ export class ObjectRepairer {
     // Outside the turn, because erasures must not wait for a slow peer.
     const copies = new Map<number, Segment>();
     for (const segment of lacking) {
-      const copy = stop.aborted ? undefined : await this.#fromPeers(segment);
+      const copy = stop.aborted ? undefined : await this.#fromPeers(segment, stop);
       // Nodes remove the bodies of a block together, so they will not have the rest either.
       if (copy === undefined) break;
       copies.set(copy.firstSeq, copy);
@@ -91,9 +91,10 @@ export class ObjectRepairer {
   }
 
   /** Returns the segment with all its bodies, verified; undefined if no peer has them. */
-  async #fromPeers(local: Segment): Promise<Segment | undefined> {
+  async #fromPeers(local: Segment, stop: AbortSignal): Promise<Segment | undefined> {
     const { copies, hash } = this.#parts;
     for await (const copy of copies(local.origin, local.firstSeq)) {
+      if (stop.aborted) break;
       if ('refusal' in copy) continue;
       try {
         const restored = withBodies(local, new Map([[local.firstSeq, decodeSegment(copy.bytes)]]), hash);
