@@ -21,7 +21,7 @@ import { decodeEntry, type Entry, maxEntryBytes, writeEntry } from '@grapevine/s
 import { originLength, type SignedHead } from '@grapevine/shared/log/head.ts';
 import { pooledBytes } from '@grapevine/shared/log/pooled-bytes.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
-import { type ArchivedRecord, archivedEntry, requireArchivable, type LocalEntry } from './archived-record.ts';
+import { type ArchivedRecord, archivedEntry, type LocalEntry, requireArchivable } from './archived-record.ts';
 
 /**
  * Consecutive entries of one origin, closed by a signed head. Nodes send and store the bytes that the origin produced

@@ -3,7 +3,7 @@
  *
  * ```
  * meta      name                                     → see the readers of each name
- * meta      "archive …"                             → see retention/archived-remains.ts, archive/progress.ts, broken-objects.ts
+ * meta      "archive …"                             → see retention/archived-remains.ts and archive/
  * meta      "unsigned"                              → see unsigned-commit.ts
  * meta      1 to 3 · topic · 0 · …                   → see views/state-records.ts
  * heads     origin 16                                → ordinal u16 · head, see head-record.ts
