@@ -3,7 +3,7 @@
  *
  * ```
  * meta      name                                     → see the readers of each name
- * meta      "archive …"                             → see retention/archived-remains.ts and archive/progress.ts
+ * meta      "archive …"                             → see retention/archived-remains.ts and archive/
  * meta      "loose …"                               → see retention/loose-blocks.ts
  * meta      "scrub"                                 → see damage/scrub-position.ts
  * meta      "unsigned"                              → see unsigned-commit.ts
