@@ -7,6 +7,11 @@ import type { TestProcessMessage } from './test-process-main.ts';
 /** A process in an endless loop never runs its handler of SIGTERM, and is killed after this many milliseconds. */
 const stopMs = 10_000;
 /**
+ * A test that fails often leaves a socket open, and its file then never ends. So a file with a failure is ended when it
+ * has reported nothing for this many milliseconds.
+ */
+const silenceAfterFailureMs = 120_000;
+/**
  * By default, V8 collects the whole heap, with the modules of all earlier files, after every 64 MB of buffers. That takes a quarter of the
  * time of tests with a store. With these flags, it waits until heap and buffers have grown by hundreds of megabytes.
  */
@@ -20,6 +25,7 @@ export class TestProcess implements Disposable {
   #child: ChildProcess | undefined;
   #report: FileReport | undefined;
   #endFile = (): void => {};
+  #silence: NodeJS.Timeout | undefined;
 
   async run(file: string, timeoutMs: number): Promise<FileReport> {
     const report = new FileReport(file);
@@ -31,6 +37,7 @@ export class TestProcess implements Disposable {
       this.#child ??= this.#start();
       this.#child.send(file);
     });
+    clearTimeout(this.#silence);
     if (report.failures.length > 0) this[Symbol.dispose]();
     return report;
   }
@@ -67,6 +74,13 @@ export class TestProcess implements Disposable {
   #receive(message: TestProcessMessage): void {
     const report = this.#report;
     if (report === undefined) return;
+    clearTimeout(this.#silence);
+    if (message.type === 'failed' || report.failures.length > 0) {
+      this.#silence = setTimeout(
+        () => this.#failFile('was ended, because it hung after a failure'),
+        silenceAfterFailureMs,
+      );
+    }
     if (message.type === 'passed') report.passed++;
     else if (message.type === 'failed') report.addFailure(message.failure);
     else if (message.type === 'output') report.addOutput(message.text);

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { startFakeCluster } from '@grapevine/test/fixtures/fake-node.ts';
+import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { encodeToken } from '../contracts/consistency-token.ts';
 import type { ErrorCode } from '../errors/catalogue.ts';
@@ -108,12 +109,14 @@ test('a node that has just failed is kept although a newly started one does not 
   const { cluster } = under;
   const [first, second, third] = cluster.nodes;
   assert.ok(first !== undefined && second !== undefined && third !== undefined);
+  const port = await lastingPort();
+  await second.stop();
+  await second.start(port);
   let failures = 0;
   const client = clientFor([first.url], 10_000, ({ outcome }) => {
     if (outcome === 'failed') failures++;
   });
   await client.call(ada, 'listTopics', { limit: 1 });
-  const port = Number(new URL(second.url).port);
   await second.stop();
   while (failures === 0) await client.call(ada, 'listTopics', { limit: 1 });
   first.isAlone = true;
@@ -141,11 +144,11 @@ test('retries once if no node could be reached', async () => {
   await using under = await startClient(1);
   const [node] = under.cluster.nodes;
   assert.ok(node !== undefined);
-  const port = Number(new URL(node.url).port);
+  const port = await lastingPort();
   await node.stop();
   let failures = 0;
   const refused = Promise.withResolvers<void>();
-  const client = clientFor([node.url], 10_000, ({ outcome }) => {
+  const client = clientFor([`http://127.0.0.1:${port}`], 10_000, ({ outcome }) => {
     // The first request was for the membership.
     if (outcome === 'failed' && ++failures === 2) refused.resolve();
   });
