@@ -237,7 +237,8 @@ export class JournaledKeyValue implements KeyValueStore {
   async #writeThrough(changes: readonly Change[]): Promise<void> {
     await this.#journal.settled();
     await this.#applyAll();
-    await this.#database.write(changes);
+    // Packing writes values back that it has read, so nothing may change them in between.
+    await this.#betweenTransfers(() => this.#database.write(changes));
   }
 
   #applySoon(): void {

@@ -4,6 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
+import { maxPayloadBytes } from './journal-format.ts';
+import { JournaledKeyValue } from './journaled-key-value.ts';
 import { everything, seqKey } from './keys.ts';
 import { dataFile, LmdbKeyValue } from './lmdb-key-value.ts';
 
@@ -70,3 +72,25 @@ for (const seed of [1, 2, 3]) {
     );
   });
 }
+
+test('packing does not undo a write that is too large for the journal and goes directly to the database', async (t) => {
+  const { folder, database } = newDatabase(t);
+  const store = await JournaledKeyValue.open(database, folder);
+  await store.write(changes(upTo(32), () => Buffer.from('old')));
+  const huge = { table: 'meta', key: Buffer.from('huge'), value: Buffer.alloc(maxPayloadBytes) };
+  let written;
+  const pack = database.pack.bind(database);
+  t.mock.method(database, 'pack', (of, range, inTurn) =>
+    pack(of, range, (write) =>
+      inTurn(() => {
+        const packed = write();
+        written = store.write([huge, ...changes([5], () => Buffer.from('new'))]);
+        return packed;
+      }),
+    ),
+  );
+  await store.pack(table, blockOf(0));
+  await written;
+  assert.equal(Buffer.from(store.get(table, seqKey(origin, 5))).toString(), 'new');
+  await store.close();
+});
