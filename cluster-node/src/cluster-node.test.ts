@@ -22,6 +22,7 @@ import { SealedTransport } from './replication/transport/sealed-transport.ts';
 import { CleartextOpener, CleartextSealer } from './replication/wire/cleartext.ts';
 import type { Address } from './replication/wire/messages.ts';
 import { spokenVersions } from './replication/wire/version.ts';
+import { localBodies } from './storage/archive/bodies.ts';
 import { VersionEraser } from './storage/retention/version-eraser.ts';
 import { MemoryLogStore } from './storage/views/memory-log-store.fixture.ts';
 
@@ -92,6 +93,7 @@ async function startNode(network: MemoryNetwork, address: Address, seeds: readon
     views: store.log.views,
     schemas: store.log.schemas,
     revocations: store.log.revocations,
+    bodies: localBodies,
     integrity: () => ({
       scrubber: createScrubber(store.log),
       repairs: createRepairs(store.log),
