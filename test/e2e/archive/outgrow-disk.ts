@@ -174,7 +174,7 @@ export async function outgrowDisk(sizes: Sizes, report: (line: string) => void):
   assert.ok(object !== undefined);
   object.bytes.write('!', object.bytes.indexOf(toAlter.body));
   await s3.overwrite(object.key, object.bytes);
-  assert.match((await fsck()).stdout, /problems: 1\).*of the archive lacks the body/s);
+  assert.match((await fsck()).stdout, /problems: 1\).*of the archive lacks one body .*grapevine erase [0-9a-f]{64}/s);
   const restarted = (await family.start(1)).api;
   const isRefused = async () =>
     (await restarted.raw(`/v1/messages?ids=${toAlter.id}`)).text.includes('has other bytes');
