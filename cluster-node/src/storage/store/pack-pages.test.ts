@@ -78,7 +78,7 @@ test('packing does not undo a write that is too large for the journal and goes d
   const store = await JournaledKeyValue.open(database, folder);
   await store.write(changes(upTo(32), () => Buffer.from('old')));
   const huge = { table: 'meta', key: Buffer.from('huge'), value: Buffer.alloc(maxPayloadBytes) };
-  let written;
+  let written = Promise.resolve();
   const pack = database.pack.bind(database);
   t.mock.method(database, 'pack', (of, range, inTurn) =>
     pack(of, range, (write) =>
