@@ -1,10 +1,10 @@
 /**
- * A rolling upgrade from each earlier release, and the way back in the same order, so that every layer runs before both versions of the layer
+ * A rolling upgrade from an earlier release, and the way back in the same order, so that every layer runs before both versions of the layer
  * below. One application publishes and subscribes all the time. Each step continues with the cluster of the step before.
  */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { after, before, describe, test } from 'node:test';
+import { after, before, test } from 'node:test';
 import { setInterval as ticks } from 'node:timers/promises';
 import { connect, type Grapevine } from '@grapevine/client/connect.ts';
 import { scopes } from '@grapevine/shared/identity/scopes.ts';
@@ -40,16 +40,9 @@ const steps = [
   ['new BFFs on old nodes', 'old', ['node-3']],
   ['a new gateway before old BFFs', 'old', bffs],
 ] as const;
-const oldBff = 'GRAPHQL_VALIDATION_FAILED';
-/** What a signal gets in each step. Release 0.2.0 has no presence. */
-const presenceErrors = {
-  '0.2.0': [oldBff, oldBff, undefined, undefined, undefined, 'UNAVAILABLE', oldBff],
-  '0.3.0': [],
-};
 
-for (const release of ['0.3.0', '0.2.0'] as const) describe(`with release ${release}`, () => upgradeFrom(release));
-
-function upgradeFrom(release: Release) {
+/** Declares the tests. `presenceErrors`: the code that a signal gets in each step, if it fails there. */
+export function testRollingUpgrade(release: Release, presenceErrors: readonly (string | undefined)[] = []): void {
   const released = releasedCheckout(release);
   const resources = new AsyncDisposableStack();
   after(() => resources.disposeAsync());
@@ -90,7 +83,7 @@ function upgradeFrom(release: Release) {
       await check('WebSocket', (topic) => useWebSocket(target, topic));
       await check('gRPC', (topic) => useGrpc(target, topic));
       await check('replication and erasure', (topic) => replicateAndErase(target, topic));
-      const code = presenceErrors[release][index];
+      const code = presenceErrors[index];
       await check('presence', (topic) =>
         code === undefined
           ? usePresence(libraries.new, topic)
