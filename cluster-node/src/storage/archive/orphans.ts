@@ -20,7 +20,7 @@ export interface OrphanParts {
 
 /**
  * Removes orphans, after their objects have got the bodies that they lack. Leaves those of logs that this node does not
- * have completely. Goes on after one that fails, and then rejects with the first failure.
+ * have completely. If one fails, the others are still tried, and the call then rejects with the first error.
  */
 export async function removeOrphans(parts: OrphanParts, stop: AbortSignal): Promise<void> {
   const failures: unknown[] = [];
