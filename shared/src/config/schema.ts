@@ -283,6 +283,14 @@ const node = z
       .describe(
         'How long messages are kept. The first rule that matches a topic applies. Messages are kept forever if no rule matches or the rule has no limits. Must be the same on every node; otherwise nodes return different messages.',
       ),
+    pruneAfterSeconds: z
+      .int()
+      .min(1)
+      .max(10 * 365 * 86_400)
+      .optional()
+      .describe(
+        'Removes the hashes of messages that have been erased for this long, so that disks stop growing. Their ids are `NOT_FOUND` afterwards, and releases before 0.4.0 cannot open the data. Absent: never. Must be the same on every node, and longer than the time between two audits; 604800 is a week. Higher: more disk space.',
+      ),
   })
   .superRefine(({ registry: { kind }, seeds }, context) => {
     // Other kinds ignore the seeds, even invalid ones.
