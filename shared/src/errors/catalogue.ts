@@ -235,6 +235,12 @@ export const catalogue = {
     remedy: 'Its sequence number and hash remain; its proof still shows that it existed.',
     retryable: false,
   },
+  PRUNED: {
+    status: 410,
+    title: 'The hashes for this proof have been pruned',
+    remedy: 'Ask another node, or start from a newer head. Audit more often than node.pruneAfterSeconds.',
+    retryable: false,
+  },
   PAYLOAD_TOO_LARGE: {
     status: 413,
     title: 'The body is too large',
