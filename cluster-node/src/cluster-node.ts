@@ -44,6 +44,7 @@ import type { Address } from './replication/wire/messages.ts';
 import { Revocations } from './revocations/revocations.ts';
 import type { Bodies } from './storage/archive/bodies.ts';
 import type { DiskReserve } from './storage/disk-reserve.ts';
+import type { Pruning } from './storage/pruning/pruning.ts';
 import type { DataDamage } from './storage/store/damage.ts';
 import type { CheckedSegment, LogStore } from './storage/store/log-store.ts';
 import type { StoreHealth } from './storage/store-health.ts';
@@ -123,6 +124,8 @@ export class ClusterNode implements NodeFacade, Stoppable {
   readonly events = new EventEmitter<NodeEvents>();
   /** Set by the work queues, which are opened after the node. */
   admission: Admission | undefined;
+  /** Set once the node exists, because it needs the replica. */
+  pruning: Pruning | undefined;
   readonly #parts: ClusterNodeParts;
   readonly #publisher: Publisher;
   /** The start on the monotonic clock. */

@@ -15,6 +15,7 @@ import type { MessageSchemas } from './message-schemas/message-schemas.ts';
 import type { PublishOutcome, WriteConcern } from './publisher.ts';
 import type { Revocations } from './revocations/revocations.ts';
 import type { Bodies } from './storage/archive/bodies.ts';
+import type { Pruning } from './storage/pruning/pruning.ts';
 import type { DataDamage } from './storage/store/damage.ts';
 import type { LogStore } from './storage/store/log-store.ts';
 import type { Versions } from './storage/views/erased-versions.ts';
@@ -30,6 +31,7 @@ export interface NodeFacade {
   readonly bodies: Bodies;
   readonly schemas: MessageSchemas;
   readonly revocations: Revocations;
+  readonly pruning?: Pick<Pruning, 'state' | 'holdings'> | undefined;
   /**
    * Publishes the messages in order, all or none. Throws `OVERLOADED` if the queue is full, `PAYLOAD_TOO_LARGE` for a
    * body over the limit, `SCHEMA_MISMATCH`, and `UNAVAILABLE` if the node does not accept writes.

@@ -16,6 +16,7 @@ import { Relay } from '../relay/relay.ts';
 import { clusterHandlers } from './cluster/cluster-handlers.ts';
 import type { CompareOptions } from './cluster/compare-with.ts';
 import { logHandlers } from './cluster/log-handlers.ts';
+import { pruningHandlers } from './cluster/pruning-handlers.ts';
 import { SegmentStreams } from './cluster/segment-streams.ts';
 import { type DispatcherOptions, type Handlers, routeOperations } from './dispatcher.ts';
 import { Failures } from './failures.ts';
@@ -100,6 +101,7 @@ function nodeApi(options: NodeHttpOptions, streams: Streams): RequestListener {
     ...schemaHandlers(service, options.maxBodyBytes),
     ...revocationHandlers(service),
     ...logHandlers(service, treeHash),
+    ...pruningHandlers(service),
     ...clusterHandlers(options),
   };
   const router = Router();

@@ -14,6 +14,7 @@ import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
 import { retireOriginKey } from '../storage/data-folder/origin-key.ts';
 import { type NodeData, openData } from './open-data.ts';
 import { type NodeNetwork, openNetwork } from './open-network.ts';
+import { startPruning } from './start-pruning.ts';
 import { startReplication } from './start-replication.ts';
 import { startUpkeep } from './start-upkeep.ts';
 import { runTask, type Startup } from './startup.ts';
@@ -38,6 +39,7 @@ export async function startNode(config: Config, logger: Logger): Promise<Started
   const node = startReplication(startup, data, network);
   const ended = endWhenRetired(startup, node);
   const queues = startQueues(startup, data, network, node);
+  node.pruning = startPruning(startup, data, network, node);
   startUpkeep(startup, data, node, queues);
   const httpPort = await serveApi(startup, network, { service: node, queues: queues?.service, tracing });
   opened.defer(() => queues?.driver.handOver());

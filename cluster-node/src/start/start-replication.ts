@@ -82,6 +82,7 @@ function replicaOptions(settings: NodeConfig, data: NodeData, network: NodeNetwo
     forgetAfterMs,
     queueBytes: settings.queueBytes,
     catchUpBytes,
+    pruneAfterMs: settings.pruneAfterSeconds && settings.pruneAfterSeconds * 1_000,
     smallestRetentionMs: new RetentionRules(settings.retention).smallestAgeMs,
   };
 }

@@ -19,6 +19,7 @@ import * as schemas from './message-schema.ts';
 import * as api from './node-api.ts';
 import type { DecodedResponse, Operation, SentRequest } from './operation.ts';
 import { messageProofSchema } from './proof.ts';
+import { holdingsSchema, pruningStateSchema } from './pruning-api.ts';
 import { publishRequestSchema, publishResponseSchema } from './publish.ts';
 import { publishBatchResponseSchema, publishBatchSchema } from './publish-batch.ts';
 import {
@@ -436,6 +437,15 @@ const clusterOperations = {
       .strictObject({ level: wholeNumber(0, 48), index: sizeParameter, depth: wholeNumber(1, maxDepth).optional() })
       .refine(({ level, depth = 0 }) => depth <= level, 'expected depth to be at most level'),
     response: api.subtreeResponseSchema.or(api.belowResponseSchema),
+  },
+  /** For nodes that prune. */
+  pruningState: { ...ofNode, path: '/v1/pruning', response: pruningStateSchema },
+  /** For nodes that have missed entries which are pruned. */
+  holdings: {
+    ...ofLog,
+    path: '/v1/origins/:id/holdings',
+    query: z.strictObject({ from: sizeParameter }),
+    response: holdingsSchema,
   },
   /** A stream of the signed segments that `since` does not cover, for other nodes. It also requires `messages:read` for all topics. */
   segments: {

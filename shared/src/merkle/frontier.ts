@@ -67,9 +67,14 @@ export class Frontier {
     if (leafHashes.length % hashLength !== 0) {
       throw new RangeError(`Expected hashes of 32 bytes, found ${leafHashes.length} bytes.`);
     }
-    let first = this.#size;
-    this.#size += leafHashes.length / hashLength;
-    for (let level = 0, run = leafHashes; run.length > 0; level++) {
+    this.appendSubtrees(0, leafHashes, onComplete);
+  }
+
+  /** Like `append`, for the roots of complete subtrees of 2^`lowest` leaves. The size must be a multiple of that. */
+  appendSubtrees(lowest: number, hashes: Uint8Array, onComplete?: NodeSink): void {
+    let first = this.#size / 2 ** lowest;
+    this.#size += (hashes.length / hashLength) * 2 ** lowest;
+    for (let level = lowest, run = hashes; run.length > 0; level++) {
       onComplete?.(level, first, run);
       const pairs = this.#pairUp(level, run);
       run = pairs.length === 0 ? pairs : this.#hash.parents(pairs);

@@ -26,6 +26,22 @@ export function peaks(size: number): NodeId[] {
   return found.reverse();
 }
 
+/**
+ * The largest complete subtrees that together have the leaves from `from` up to but excluding `to`, from left to
+ * right. For example, the leaves 3 to 9 are leaf 3, the subtree of 4 to 7, and that of 8 and 9.
+ */
+export function subtreesBetween(from: number, to: number): NodeId[] {
+  requireSize(to);
+  const found: NodeId[] = [];
+  for (let start = from; start < to; ) {
+    let level = 0;
+    while (start % 2 ** (level + 1) === 0 && start + 2 ** (level + 1) <= to) level++;
+    found.push({ level, index: start / 2 ** level });
+    start += 2 ** level;
+  }
+  return found;
+}
+
 /** Whether a tree of `size` leaves has every leaf under `node`. */
 export function isComplete({ level, index }: NodeId, size: number): boolean {
   return (index + 1) * 2 ** level <= size;

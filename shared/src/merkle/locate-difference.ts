@@ -1,3 +1,4 @@
+import { GrapevineError } from '../errors/grapevine-error.ts';
 import { equalBytes } from '../log/bytes.ts';
 import { foldPeaks } from './frontier.ts';
 import { type NodeId, peaks } from './geometry.ts';
@@ -33,7 +34,8 @@ export const maxDepth = 8;
 /**
  * Finds the first leaf in which two trees of `size` leaves differ, by following the hashes that differ from the root down.
  * This takes 8 requests and 1,760 bytes of hashes for a million leaves. Throws `WrongTree` if the other tree contradicts
- * itself, and `RangeError` if the trees are equal.
+ * itself, and `RangeError` if the trees are equal. If either has pruned that leaf, returns the first leaf of the
+ * smallest subtree around it that both still have, with the hashes of that subtree.
  */
 export async function locateDifference(
   tree: NodeReader,
@@ -48,25 +50,50 @@ export async function locateDifference(
     throw new WrongTree(`Its peaks at ${size} do not match its root.`);
   }
   const first = places.findIndex((id, i) => !equalBytes(tree.node(id.level, id.index), theirs[i] ?? other.root));
-  let id = places[first];
-  let expected = theirs[first];
+  const [id, expected] = [places[first], theirs[first]];
   if (id === undefined || expected === undefined)
     throw new RangeError(`Expected two different trees of ${size} leaves.`);
-  for (let left = requestCount - 1; id.level > 0; left--) {
-    const depth: number = Math.min(id.level, maxDepth, Math.max(2, Math.ceil(id.level / Math.max(1, left))));
-    const below: Uint8Array = await other.below(id, depth);
-    if (below.length !== 2 ** depth * hashLength || !equalBytes(foldLevels(hash, below), expected)) {
-      throw new WrongTree(`Its hashes below node ${id.level}/${id.index} do not match that node.`);
+  let found: DifferentNode = { ...id, other: expected };
+  for (let left = requestCount - 1, deepest = maxDepth; found.level > 0 && deepest > 0; left--) {
+    const depth = Math.min(found.level, deepest, Math.max(2, Math.ceil(found.level / Math.max(1, left))));
+    try {
+      found = firstBelow(
+        tree,
+        hash,
+        found,
+        depth,
+        await other.below({ level: found.level, index: found.index }, depth),
+      );
+    } catch (error) {
+      if (!(error instanceof GrapevineError) || error.code !== 'PRUNED') throw error;
+      // A pruned tree has both children of a node or neither, so single steps get as far as possible.
+      deepest = depth === 1 ? 0 : 1;
     }
-    const level: number = id.level - depth;
-    let place = 0;
-    // Skip the last one: the parents differ, so it must differ if no other one does.
-    while (place < 2 ** depth - 1 && equalBytes(tree.node(level, id.index * 2 ** depth + place), at(below, place)))
-      place++;
-    expected = at(below, place);
-    id = { level, index: id.index * 2 ** depth + place };
   }
-  return { index: id.index, own: tree.node(0, id.index), other: expected };
+  return { index: found.index * 2 ** found.level, own: tree.node(found.level, found.index), other: found.other };
+}
+
+/** A node for which the other tree has another hash. */
+interface DifferentNode extends NodeId {
+  readonly other: Uint8Array;
+}
+
+/** The first node that differs `depth` levels below `parent`. `below` are the other tree's hashes on that level. */
+function firstBelow(
+  tree: NodeReader,
+  hash: TreeHash,
+  parent: DifferentNode,
+  depth: number,
+  below: Uint8Array,
+): DifferentNode {
+  if (below.length !== 2 ** depth * hashLength || !equalBytes(foldLevels(hash, below), parent.other)) {
+    throw new WrongTree(`Its hashes below node ${parent.level}/${parent.index} do not match that node.`);
+  }
+  const [level, first] = [parent.level - depth, parent.index * 2 ** depth];
+  let place = 0;
+  // Skip the last one: the parents differ, so it must differ if no other one does.
+  while (place < 2 ** depth - 1 && equalBytes(tree.node(level, first + place), at(below, place))) place++;
+  return { level, index: first + place, other: at(below, place) };
 }
 
 /** The hash over 2^n neighbouring nodes of one level. */

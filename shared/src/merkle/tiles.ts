@@ -57,7 +57,7 @@ export class TileReader implements NodeReader {
   }
 
   /**
-   * Returns the hash as a view of the tile. Throws `DecodeError` if the tile is missing, too short or of an invalid length.
+   * Returns the hash as a view of the tile. Throws `DecodeError` if the tile lacks it or has an invalid length.
    */
   node(level: number, index: number): Uint8Array {
     const { group, tile, offset } = locate(level, index);
@@ -68,7 +68,9 @@ export class TileReader implements NodeReader {
         `Tile ${group}/${tile}: expected ${end} bytes or more, found ${bytes?.length ?? 'no tile'} (node ${level}/${index}).`,
       );
     }
-    return bytes.subarray(end - hashLength, end);
+    const hash = hashIn(bytes, offset);
+    if (hash === undefined) throw new DecodeError(`Tile ${group}/${tile}: found zeros for node ${level}/${index}.`);
+    return hash;
   }
 
   #tile(group: number, tile: number): Uint8Array | undefined {
@@ -85,8 +87,7 @@ export class TileReader implements NodeReader {
  * tile, with zeros for unknown hashes.
  */
 export function withHash(tile: Uint8Array | undefined, leaves: number, offset: number, hash: Uint8Array): Uint8Array {
-  const corrected = new Uint8Array(hashesInTile(leaves) * hashLength);
-  corrected.set(tile?.subarray(0, corrected.length) ?? []);
+  const corrected = resized(tile, leaves);
   corrected.set(hash, offset * hashLength);
   return corrected;
 }
@@ -95,6 +96,40 @@ export function withHash(tile: Uint8Array | undefined, leaves: number, offset: n
 export function leavesOfTile({ group, tile }: TileId, size: number): number {
   const nodes = Math.floor(size / 2 ** (tileLevels * group));
   return Math.max(0, Math.min(tileWidth, nodes - tile * tileWidth));
+}
+
+/**
+ * Returns a tile of a tree of `size` leaves, with zeros for the nodes below `subtreesBetween(from, to)`. Corrects its
+ * length like `withHash`.
+ */
+export function withoutNodesBetween(
+  bytes: Uint8Array | undefined,
+  { group, tile }: TileId,
+  { from, to, size }: { readonly from: number; readonly to: number; readonly size: number },
+): Uint8Array {
+  const blanked = resized(bytes, leavesOfTile({ group, tile }, size));
+  for (let local = 0; local < tileLevels; local++) {
+    const perTile = tileWidth >>> local;
+    const parentLeaves = 2 ** (tileLevels * group + local + 1);
+    for (let place = 0; place < perTile; place++) {
+      const parentStart = Math.floor((tile * perTile + place) / 2) * parentLeaves;
+      const at = offsetOf(local, place) * hashLength;
+      if (parentStart >= from && parentStart + parentLeaves <= to) blanked.fill(0, at, at + hashLength);
+    }
+  }
+  return blanked;
+}
+
+/** The hash at position `offset` of a tile. Undefined if the tile is too short, or has zeros there. */
+export function hashIn(tile: Uint8Array | undefined, offset: number): Uint8Array | undefined {
+  const hash = tile?.subarray(offset * hashLength, (offset + 1) * hashLength);
+  return hash?.length === hashLength && hash.some((byte) => byte !== 0) ? hash : undefined;
+}
+
+function resized(tile: Uint8Array | undefined, leaves: number): Uint8Array {
+  const bytes = new Uint8Array(hashesInTile(leaves) * hashLength);
+  bytes.set(tile?.subarray(0, bytes.length) ?? []);
+  return bytes;
 }
 
 interface OpenTile extends TileId {

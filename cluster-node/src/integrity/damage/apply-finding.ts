@@ -1,11 +1,8 @@
 import { equalBytes } from '@grapevine/shared/log/bytes.ts';
-import { leavesOfTile, locate, withHash } from '@grapevine/shared/merkle/tiles.ts';
-import { hashAt, hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { Batch } from '../../storage/store/batch.ts';
-import { sizeOf } from '../../storage/store/head-record.ts';
-import { seqKey, tileKey } from '../../storage/store/keys.ts';
-import type { NodeRun } from '../../storage/store/log-store.ts';
+import { seqKey } from '../../storage/store/keys.ts';
 import { putQuarantined } from '../../storage/store/quarantine.ts';
+import { writeNodes } from '../../storage/store/tree-changes.ts';
 import type { Finding } from './origin-scrub.ts';
 
 /**
@@ -22,21 +19,8 @@ export function applyFinding(batch: Batch, finding: Finding, nowMs: number): boo
   const present = batch.get('segments', key) ?? new Uint8Array(0);
   if (!equalBytes(present, bytes)) return false;
   batch.delete('segments', key);
-  // Bytes outside the log's segments leave no gap, so their record needs no repair.
+  // Bytes outside the log's segments leave nothing missing, so their record needs no repair.
   const repairedMs = endSeq === firstSeq ? nowMs : undefined;
   putQuarantined(batch, { origin, firstSeq, endSeq, foundMs: nowMs, repairedMs, reason, bytes });
   return true;
-}
-
-/** Writes these nodes into the stored tree of `origin`. */
-export function writeNodes(batch: Batch, origin: string, runs: readonly NodeRun[]): void {
-  const size = sizeOf(batch, origin);
-  for (const { level, first, hashes } of runs) {
-    for (let i = 0; i < hashes.length / hashLength; i++) {
-      const place = locate(level, first + i);
-      const key = tileKey(origin, place.group, place.tile);
-      const hash = hashAt(hashes, i);
-      batch.put('tiles', key, withHash(batch.get('tiles', key), leavesOfTile(place, size), place.offset, hash));
-    }
-  }
 }

@@ -1,11 +1,10 @@
 import { unlessDamaged } from '../../storage/store/damage.ts';
+import { indexNumbers } from '../../storage/store/indexes.ts';
 import type { LogStore } from '../../storage/store/log-store.ts';
 import { repairIndexRun } from '../../storage/store/repair-index-run.ts';
 import { readManifest } from '../../storage/store/run-manifest.ts';
 import type { Repairer } from './repairer.ts';
 
-/** The numbers of the two indexes in `Indexes`. */
-const indexNumbers = [0, 1];
 /** Chunks checked in one turn of the event loop. A chunk is one page. */
 const sliceChunks = 64;
 

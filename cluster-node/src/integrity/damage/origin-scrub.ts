@@ -4,13 +4,16 @@ import { Frontier } from '@grapevine/shared/merkle/frontier.ts';
 import { peaks } from '@grapevine/shared/merkle/geometry.ts';
 import { hashAt, hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { NodeReader } from '@grapevine/shared/merkle/tree-reader.ts';
+import { withLeaves, withSegment } from '../../replication/core/grow-tree.ts';
+import { treeBeforeGap } from '../../replication/wire/gap.ts';
+import { isGap } from '../../replication/wire/segment.ts';
 import { DataDamage, unlessDamaged } from '../../storage/store/damage.ts';
 import { sizeOf } from '../../storage/store/head-record.ts';
 import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import { seqKey, seqOfKey, seqsFrom } from '../../storage/store/keys.ts';
 import type { NodeRun } from '../../storage/store/log-store.ts';
 import { readQuarantined, type Stretch } from '../../storage/store/quarantine.ts';
-import { treeOf } from '../../storage/store/stored-log.ts';
+import { gapAt, storedLeaves, treeOf } from '../../storage/store/stored-log.ts';
 import { type FoundSegment, type LogChecks, readSegment } from './read-segment.ts';
 
 /** Damage in a log. */
@@ -20,7 +23,7 @@ export type Finding =
   /** Tree nodes that do not match the entries; `nodes` are the correct ones. */
   | { readonly kind: 'tree'; readonly origin: string; readonly nodes: readonly NodeRun[] };
 
-/** The result of checking one segment, or the gap where a segment is missing. */
+/** The result of checking one segment, or the stretch where a segment is missing. */
 export interface ScrubStep {
   readonly findings: readonly Finding[];
   /** Bytes that were read and hashed. */
@@ -31,7 +34,7 @@ export interface ScrubStep {
   readonly isInconclusive: boolean;
 }
 
-/** Leaves of a gap that are read from the tree one by one. For longer gaps, the upper nodes of the tree are used. */
+/** Leaves of a damaged stretch that are read from the tree one by one. For longer ones, the upper nodes are used. */
 const maxLeavesRead = 4096;
 
 /**
@@ -44,7 +47,7 @@ export class OriginScrub {
   readonly #data: KeyValueReader;
   readonly #checks: LogChecks;
   /**
-   * Trees over all entries before the next segment. After a gap there are several candidates; the next signed root shows
+   * Trees over all entries before the next segment. After damage there are several candidates; the next signed root shows
    * which one is correct.
    */
   #candidates: readonly Frontier[];
@@ -79,6 +82,12 @@ export class OriginScrub {
     const firstSeq = this.#next;
     const bytes = this.#data.get('segments', seqKey(this.origin, firstSeq));
     if (bytes !== undefined) return this.#check(firstSeq, bytes);
+    const gap = gapAt(this.#data, this.origin, firstSeq);
+    if (gap !== undefined) {
+      // This place was pruned since the last step.
+      [this.#next, this.#isProven, this.#candidates] = [gap.firstSeq, false, []];
+      return this.#check(gap.firstSeq, gap.bytes);
+    }
     const known = readQuarantined(this.#data, this.origin, firstSeq);
     const [following] = this.#data.range('segments', seqsFrom(this.origin, firstSeq));
     const found = following === undefined ? size : seqOfKey(following[0]);
@@ -101,21 +110,25 @@ export class OriginScrub {
       if (error instanceof DataDamage) return this.#reject(firstSeq, bytes, error.message);
       throw error;
     }
-    const { head } = found.segment;
-    for (const candidate of this.#candidates) {
-      const { tree, nodes } = extended(candidate, found.leafHashes);
-      if (!equalBytes(tree.root(), head.root)) continue;
-      this.#candidates = [tree];
+    const { segment } = found;
+    const { head } = segment;
+    const { hash } = this.#checks;
+    // A gap contains the tree before it, so earlier damage cannot leave it in doubt.
+    const candidates = isGap(segment) && !this.#isProven ? [treeBeforeGap(hash, segment)] : this.#candidates;
+    for (const candidate of candidates) {
+      const grown = withSegment(hash, candidate, found);
+      if (grown === undefined) continue;
+      this.#candidates = [grown.frontier];
       this.#isProven = true;
       this.#next = head.size;
-      const findings = [...this.#compare(nodes), ...this.#strays(firstSeq, head.size)];
+      const findings = [...this.#compare(grown.nodes), ...this.#strays(firstSeq, head.size)];
       return { findings, bytes: bytes.length, sound: found, isInconclusive: false };
     }
-    if (this.#isProven || this.#treeMatches(head)) {
+    if (this.#isProven || isGap(segment) || this.#treeMatches(head)) {
       return this.#reject(firstSeq, bytes, 'Its entries do not match the root in its signed head.');
     }
     this.#candidates = [
-      ...this.#candidates.slice(0, 1).map((candidate) => extended(candidate, found.leafHashes).tree),
+      ...this.#candidates.slice(0, 1).map((candidate) => withLeaves(candidate, found.leafHashes).frontier),
       ...this.#treesBefore(head.size),
     ];
     this.#next = head.size;
@@ -141,7 +154,7 @@ export class OriginScrub {
     const stored = this.#leavesInTree(this.#next, size);
     return (
       stored !== undefined &&
-      this.#candidates.some((candidate) => equalBytes(extended(candidate, stored).tree.root(), root))
+      this.#candidates.some((candidate) => equalBytes(withLeaves(candidate, stored).frontier.root(), root))
     );
   }
 
@@ -161,7 +174,9 @@ export class OriginScrub {
   #bridge(end: number): void {
     const stored = this.#leavesInTree(this.#next, end);
     const bridged =
-      stored === undefined ? [] : this.#candidates.slice(0, 1).map((candidate) => extended(candidate, stored).tree);
+      stored === undefined
+        ? []
+        : this.#candidates.slice(0, 1).map((candidate) => withLeaves(candidate, stored).frontier);
     this.#candidates = [...bridged, ...this.#treesBefore(end)];
     this.#isProven = false;
     this.#next = end;
@@ -169,12 +184,9 @@ export class OriginScrub {
 
   #leavesInTree(from: number, end: number): Uint8Array | undefined {
     if (end - from > maxLeavesRead) return undefined;
-    const tree = treeOf(this.#data, this.origin);
-    return unlessDamaged(() => {
-      const leaves = new Uint8Array((end - from) * hashLength);
-      for (let seq = from; seq < end; seq++) leaves.set(tree.node(0, seq), (seq - from) * hashLength);
-      return leaves;
-    });
+    const stretch = { origin: this.origin, firstSeq: from, endSeq: end };
+    const leaves = Array.from(storedLeaves(this.#data, stretch), ([, hash]) => hash);
+    return leaves.length === end - from ? new Uint8Array(Buffer.concat(leaves)) : undefined;
   }
 
   #treesBefore(size: number): Frontier[] {
@@ -192,13 +204,6 @@ export class OriginScrub {
 }
 
 const nothingNew: ScrubStep = { findings: [], bytes: 0, sound: undefined, isInconclusive: false };
-
-function extended(candidate: Frontier, leafHashes: Uint8Array): { tree: Frontier; nodes: NodeRun[] } {
-  const tree = candidate.clone();
-  const nodes: NodeRun[] = [];
-  tree.append(leafHashes, (level, first, hashes) => nodes.push({ level, first, hashes }));
-  return { tree, nodes };
-}
 
 function differing(tree: NodeReader, { level, first, hashes }: NodeRun): NodeRun[] {
   const wrong: NodeRun[] = [];

@@ -1,21 +1,29 @@
 import { equalBytes } from '@grapevine/shared/log/bytes.ts';
+import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import { Frontier } from '@grapevine/shared/merkle/frontier.ts';
 import { peaks } from '@grapevine/shared/merkle/geometry.ts';
 import { rootAt } from '@grapevine/shared/merkle/tree-reader.ts';
+import { withSegment } from '../../replication/core/grow-tree.ts';
+import { leadsToHead } from '../../replication/wire/gap.ts';
+import { decodeSegment, type Gap, isAllErased, isGap } from '../../replication/wire/segment.ts';
+import { noteErasure } from '../../storage/pruning/erased-blocks.ts';
+import { noteMissed } from '../../storage/pruning/missed-entries.ts';
+import { provenGap, storeGap } from '../../storage/pruning/stored-gaps.ts';
 import { postpone } from '../../storage/retention/progress.ts';
 import { lacksBodies } from '../../storage/store/archived-segment.ts';
 import type { Batch } from '../../storage/store/batch.ts';
-import { damaged, unlessDamaged } from '../../storage/store/damage.ts';
+import { damaged, readStored, unlessDamaged } from '../../storage/store/damage.ts';
 import { readHead } from '../../storage/store/head-record.ts';
 import type { Indexes } from '../../storage/store/indexes.ts';
 import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import { seqKey } from '../../storage/store/keys.ts';
-import type { NodeRun } from '../../storage/store/log-store.ts';
-import { putQuarantined, readQuarantined, type Stretch } from '../../storage/store/quarantine.ts';
-import { treeOf } from '../../storage/store/stored-log.ts';
+import { putQuarantined, type Quarantined, readQuarantined, type Stretch } from '../../storage/store/quarantine.ts';
+import { mayHaveGaps } from '../../storage/store/schema.ts';
+import { segmentAt, treeOf } from '../../storage/store/stored-log.ts';
+import { writeNodes } from '../../storage/store/tree-changes.ts';
 import { forgetErased } from '../../storage/views/erasure.ts';
 import { settleDuplicates, showReturned } from '../../storage/views/projection.ts';
-import { writeNodes } from './apply-finding.ts';
+import { checkSegmentViews, repairSegmentViews } from '../../storage/views/segment-views.ts';
 import { type FoundSegment, type LogChecks, readSegment } from './read-segment.ts';
 
 /**
@@ -38,22 +46,23 @@ export function repairSegment(
   const record = readQuarantined(batch, origin, firstSeq);
   const own = readHead(batch, origin);
   if (record === undefined || record.repairedMs !== undefined || own === undefined) return false;
+  const gap = gapIn(bytes);
+  if (gap !== undefined) {
+    markRepaired(batch, record, repairWithGap(batch, indexes, checks, record, gap), nowMs);
+    return true;
+  }
   const found = readSegment(origin, firstSeq, bytes, checks.hash);
   const { head } = found.segment;
   if (lacksBodies(bytes)) throw refused(record, 'it has no bodies');
   if (head.size > record.endSeq) throw refused(record, `it reaches to ${head.size}`);
   if (!checks.verifier.verify(head)) throw refused(record, 'the signature of its head is not valid');
-  const nodes: NodeRun[] = [];
-  const tree = treeBefore(batch, origin, firstSeq, checks);
-  tree.append(found.leafHashes, (level, first, hashes) => nodes.push({ level, first, hashes }));
-  if (!equalBytes(tree.root(), head.root)) throw refused(record, 'it does not continue the log');
+  const grown = withSegment(checks.hash, treeBefore(batch, origin, firstSeq, checks), found);
+  if (grown === undefined) throw refused(record, 'it does not continue the log');
   batch.put('segments', seqKey(origin, firstSeq), bytes);
-  if (!isInOwnLog(batch, found, tree, checks)) throw refused(record, 'it is of another branch of the log');
-  writeNodes(batch, origin, nodes);
-  putQuarantined(batch, { ...record, endSeq: head.size, repairedMs: nowMs });
-  if (head.size < record.endSeq) {
-    putQuarantined(batch, { ...record, firstSeq: head.size, bytes: new Uint8Array(0) });
-  }
+  if (!isInOwnLog(batch, found, grown.frontier, checks)) throw refused(record, 'it is of another branch of the log');
+  writeNodes(batch, origin, grown.nodes);
+  markRepaired(batch, record, head.size, nowMs);
+  if (mayHaveGaps(batch)) restoreIds(batch, indexes, found, own.ordinal);
   indexes.reserve(batch, found.entries.length);
   const entries = found.entries.filter((entry) => entry !== undefined);
   showReturned(batch, found);
@@ -62,6 +71,53 @@ export function repairSegment(
   if (settleDuplicates(batch, indexes, entries, own.ordinal) > 0) indexes.flush(batch);
   if (entries.length < found.entries.length) forgetErased(batch, indexes, found.segment);
   return true;
+}
+
+/** Ends the quarantine of the entries before `endSeq`. */
+function markRepaired(batch: Batch, record: Quarantined, endSeq: number, nowMs: number): void {
+  putQuarantined(batch, { ...record, endSeq: Math.min(endSeq, record.endSeq), repairedMs: nowMs });
+  if (endSeq < record.endSeq) putQuarantined(batch, { ...record, firstSeq: endSeq, bytes: new Uint8Array(0) });
+  noteErasure(batch, record.origin, record.firstSeq);
+}
+
+/** Adds the ids of a segment to the index. It lacks them if the segment takes the place of a damaged gap. */
+function restoreIds(batch: Batch, indexes: Indexes, found: FoundSegment, ordinal: number): void {
+  const { findings } = checkSegmentViews(batch, indexes, found, ordinal);
+  const missing = findings.filter((finding) => finding.kind === 'index' && finding.index === 'ids');
+  repairSegmentViews(batch, indexes, found.segment.origin, missing);
+}
+
+function gapIn(bytes: Uint8Array): Gap | undefined {
+  const copy = unlessDamaged(() => readStored('Copy', () => decodeSegment(bytes)));
+  return isGap(copy) ? copy : undefined;
+}
+
+/**
+ * Prunes a quarantined stretch as far as a peer's gap reaches, and returns where the new gap ends. Its hashes come from
+ * this node's own tree, and no readable message is removed.
+ */
+function repairWithGap(batch: Batch, indexes: Indexes, checks: LogChecks, stretch: Stretch, copy: Gap): number {
+  const { origin, firstSeq, endSeq } = stretch;
+  const covers = copy.origin === origin && copy.firstSeq <= firstSeq && firstSeq < copy.head.size;
+  if (!covers || !leadsToHead(checks.hash, copy) || !checks.verifier.verify(copy.head)) {
+    throw refused(stretch, 'it is no valid gap around this place');
+  }
+  const head = copy.head.size <= endSeq ? copy.head : headAfter(batch, stretch);
+  const gap = provenGap(batch, checks, firstSeq, head);
+  // The views need the gap to be readable, and the ids that it is about to remove from the tree.
+  batch.put('segments', seqKey(origin, firstSeq), gap.bytes);
+  forgetErased(batch, indexes, gap);
+  storeGap(batch, gap);
+  noteMissed(batch, gap);
+  return head.size;
+}
+
+/** The first head from the end of a stretch on that this node still has, if only erased entries lie in between. */
+function headAfter(batch: Batch, stretch: Stretch): SignedHead {
+  const next = segmentAt(batch, stretch.origin, stretch.endSeq);
+  const head = (next ?? readHead(batch, stretch.origin))?.head;
+  if (head !== undefined && (next === undefined || isAllErased(next))) return head;
+  throw refused(stretch, 'it is a gap over messages that this node still has');
 }
 
 /** Whether `tree` is a prefix of this node's log, according to its own head, its own tree, or the next segment. */
@@ -74,10 +130,7 @@ function isInOwnLog(data: KeyValueReader, { segment }: FoundSegment, tree: Front
   const next = data.get('segments', seqKey(origin, head.size));
   const following =
     next === undefined ? undefined : unlessDamaged(() => readSegment(origin, head.size, next, checks.hash));
-  if (following === undefined) return false;
-  const longer = tree.clone();
-  longer.append(following.leafHashes);
-  return equalBytes(longer.root(), following.segment.head.root);
+  return following !== undefined && withSegment(checks.hash, tree, following) !== undefined;
 }
 
 /** The tree over the first `size` entries of a log that has at least that many. Its nodes are not verified. */

@@ -3,7 +3,7 @@ import { DecodeError } from '@grapevine/shared/log/decode-error.ts';
 import { hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Logger } from 'pino';
-import { decodeSegment } from '../../replication/wire/segment.ts';
+import { decodeSegment, segmentFirstSeq, segmentHeadSize } from '../../replication/wire/segment.ts';
 import { DataDamage } from '../../storage/store/damage.ts';
 import { readHead } from '../../storage/store/head-record.ts';
 import { seqKey } from '../../storage/store/keys.ts';
@@ -151,15 +151,16 @@ export class Repairer {
       if (refusal !== undefined) reasons.push(`Node ${copy.peer} sent an invalid segment: ${refusal}`);
       return refusal === undefined;
     };
-    let partial: Copy | undefined;
+    const partial: Copy[] = [];
     for await (const copy of source(origin, firstSeq, from)) {
       if ('refusal' in copy) {
         reasons.push(copy.refusal);
         logger.warn({ peer: copy.peer, reason: copy.refusal }, 'a peer did not return a segment');
-      } else if (!isWhole(copy.bytes)) partial ??= copy;
+      } else if (!isWhole(copy.bytes)) partial.push(copy);
       else if (await tryCopy(copy)) return undefined;
     }
-    if (partial !== undefined && (await tryCopy(partial))) return undefined;
+    partial.sort((a, b) => bodiesIn(b.bytes) - bodiesIn(a.bytes));
+    for (const copy of partial) if (await tryCopy(copy)) return undefined;
     return reasons.length === 0 ? 'No other node is available.' : reasons.slice(0, maxRefusals).join(' ');
   }
 
@@ -193,9 +194,13 @@ export function nodesIn({ nodes }: Extract<Finding, { kind: 'tree' }>): number {
   return nodes.reduce((sum, { hashes }) => sum + hashes.length / hashLength, 0);
 }
 
+function bodiesIn(bytes: Uint8Array): number {
+  return decodeSegment(bytes).records.filter(({ kind }) => kind === 'entry').length;
+}
+
 function isWhole(bytes: Uint8Array): boolean {
   try {
-    return decodeSegment(bytes).records.every(({ kind }) => kind === 'entry');
+    return bodiesIn(bytes) === segmentHeadSize(bytes) - segmentFirstSeq(bytes);
   } catch (error) {
     if (error instanceof DecodeError) return true;
     throw error;

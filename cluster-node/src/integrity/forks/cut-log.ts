@@ -2,6 +2,7 @@
 import { hashesInTile, leavesOfTile, tileLevels, tileWidth } from '@grapevine/shared/merkle/tiles.ts';
 import { hashLength, type TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { Segment } from '../../replication/wire/segment.ts';
+import { isGap } from '../../replication/wire/segment.ts';
 import { lowerAgeCursors } from '../../storage/retention/progress.ts';
 import type { Batch } from '../../storage/store/batch.ts';
 import { damaged } from '../../storage/store/damage.ts';
@@ -35,7 +36,7 @@ export function cutLog(batch: Batch, indexes: Indexes, hash: TreeHash, origin: s
   while (end > size && bytes < stepBytes) {
     const segment = requireSegment(batch, origin, end - 1);
     const seqs = segment.records.map((_, i) => segment.firstSeq + i);
-    eraseEntries(batch, indexes, hash, segment, seqs);
+    if (!isGap(segment)) eraseEntries(batch, indexes, hash, segment, seqs);
     batch.delete('segments', seqKey(origin, segment.firstSeq));
     cutHead(batch, origin, segment.firstSeq);
     end = segment.firstSeq;

@@ -1,10 +1,10 @@
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { equalBytes } from '@grapevine/shared/log/bytes.ts';
 import { DecodeError } from '@grapevine/shared/log/decode-error.ts';
+import { withSegment } from '../../replication/core/grow-tree.ts';
 import { decodeSegment, type Segment } from '../../replication/wire/segment.ts';
 import { DataDamage } from '../../storage/store/damage.ts';
 import type { KeyValueReader } from '../../storage/store/key-value.ts';
-import type { CheckedSegment, NodeRun } from '../../storage/store/log-store.ts';
+import type { CheckedSegment } from '../../storage/store/log-store.ts';
 import { type FoundSegment, type LogChecks, readSegment } from '../damage/read-segment.ts';
 import { treeBefore } from '../damage/repair-segment.ts';
 import type { CopySource } from '../damage/repairer.ts';
@@ -45,17 +45,16 @@ export async function fetchBranch(
     size = requireSegment(data, origin, first.firstSeq).firstSeq;
     first = await fetchSegment(point, size, source);
   }
-  const tree = treeBefore(data, origin, size, checks);
+  let tree = treeBefore(data, origin, size, checks);
   const segments: CheckedSegment[] = [];
   for (let next = first; ; next = await fetchSegment(point, next.head.size, source)) {
     const found = readAs(point, tree.size, next, checks);
-    const nodes: NodeRun[] = [];
-    tree.append(found.leafHashes, (level, at, hashes) => nodes.push({ level, first: at, hashes: hashes.slice() }));
-    if (!equalBytes(tree.root(), next.head.root))
-      throw invalid(point, `entry ${next.firstSeq} does not continue the log`);
+    const grown = withSegment(checks.hash, tree, found);
+    if (grown === undefined) throw invalid(point, `entry ${next.firstSeq} does not continue the log`);
     if (!checks.verifier.verify(next.head))
       throw invalid(point, `the head at ${next.head.size} is not signed by its origin`);
-    segments.push({ ...found, nodes });
+    segments.push({ ...found, nodes: grown.nodes });
+    tree = grown.frontier;
     if (next.head.size > seq) return { size, segments };
   }
 }

@@ -8,7 +8,7 @@
  * ```
  */
 import { mkdirSync } from 'node:fs';
-import { type FileHandle, open } from 'node:fs/promises';
+import { appendFile, type FileHandle, open } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import type { Fork } from '@grapevine/shared/contracts/node-api.ts';
 import { makeFolder } from '@grapevine/shared/files/make-folder.ts';
@@ -29,6 +29,15 @@ export function setAsideFolder(dataDir: string): string {
 export function messageLine(stored: CompleteEntry): string {
   const { idempotencyKey = null } = stored.entry;
   return `${JSON.stringify({ ...messageJson(stored), idempotencyKey })}\n`;
+}
+
+/** Appends messages to a file in the folder `parent`, and flushes it. Throws `DISK_FULL` or `DISK_FAILED`. */
+export function appendMessages(parent: string, name: string, messages: readonly CompleteEntry[]): Promise<void> {
+  return onDisk(async () => {
+    makeFolder(parent);
+    await appendFile(join(parent, name), messages.map(messageLine).join(''), { mode: 0o600, flush: true });
+    for (const folder of [parent, join(parent, '..')]) await syncAndClose(await open(folder, 'r'));
+  });
 }
 
 /** Writes one such folder. Every method throws `DISK_FULL` or `DISK_FAILED` if it cannot write. */

@@ -2,7 +2,7 @@ import { toHex } from '@grapevine/shared/log/bytes.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { Archive, StoredObject } from '../../storage/archive/archive.ts';
 import { isArchiveFailure } from '../../storage/archive/archive-failure.ts';
-import { type ArchivedObject, blockEntries, objectsOf } from '../../storage/archive/blocks.ts';
+import { type ArchivedObject, blockEntries, nextBlock, objectsOf } from '../../storage/archive/blocks.ts';
 import { decodeObject, recordIn } from '../../storage/archive/objects.ts';
 import { waitsForExpiryPass } from '../../storage/retention/archived-remains.ts';
 import { readHeads } from '../../storage/store/head-record.ts';
@@ -25,7 +25,7 @@ export async function checkArchive(
 ): Promise<void> {
   for (const { head } of readHeads(data)) {
     const { origin, size } = head;
-    for (let start = 0; start + blockEntries <= size; start += blockEntries) {
+    for (let start = 0; start + blockEntries <= size; start = nextBlock(data, origin, start)) {
       const objects = problems.attempt(`Archive of ${origin}/${start}`, () => objectsOf(data, origin, start));
       for (const object of objects ?? []) {
         const found = await getWithRetries(archive, object.name).catch((error: unknown) => {

@@ -2,6 +2,7 @@
 import { hashesInTile, leavesOfTile } from '@grapevine/shared/merkle/tiles.ts';
 import { hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
 import { maxSegmentRecords } from '../../replication/wire/segment.ts';
+import { pruningNotes } from '../../storage/pruning/notes.ts';
 import { archiveNotes } from '../../storage/retention/archived-remains.ts';
 import { Batch } from '../../storage/store/batch.ts';
 import { changesLength } from '../../storage/store/changes.ts';
@@ -29,8 +30,8 @@ import {
   topicOfPosting,
 } from '../../storage/store/keys.ts';
 import type { Stretch } from '../../storage/store/quarantine.ts';
-import { completeViews, hasLaterViews, requireSchema } from '../../storage/store/schema.ts';
-import { originsIn, treeOf } from '../../storage/store/stored-log.ts';
+import { completeViews, gapsMark, hasLaterViews, mayHaveGaps, requireSchema } from '../../storage/store/schema.ts';
+import { originsIn, storedLeaves, treeOf } from '../../storage/store/stored-log.ts';
 import { unsignedPlace } from '../../storage/unsigned-commit.ts';
 import { postedBytes, postedRecords } from '../../storage/views/postings.ts';
 import { projectSegment } from '../../storage/views/projection.ts';
@@ -66,10 +67,11 @@ export interface RebuildOptions {
  */
 export async function rebuild(source: KeyValueReader, target: KeyValueStore, options: RebuildOptions): Promise<void> {
   await requireSchema(target);
+  if (mayHaveGaps(source)) await target.write([gapsMark]);
   for (const table of ['quarantine', 'forks', 'retention'] as const) {
     await copy(target, table, everything, (range) => source.range(table, range));
   }
-  for (const notes of [archiveNotes, { from: unsignedPlace.key, to: successor(unsignedPlace.key) }]) {
+  for (const notes of [archiveNotes, pruningNotes, { from: unsignedPlace.key, to: successor(unsignedPlace.key) }]) {
     await copy(target, 'meta', notes, (range) => source.range('meta', range));
   }
   const origins = [...new Set([...originsIn(source, 'heads'), ...originsIn(source, 'segments')])].sort();
@@ -181,7 +183,7 @@ class ViewsRebuild {
     const scrub = new OriginScrub(this.#target, origin, checks);
     for (let at = scrub.next, step = scrub.checkNext(); step !== undefined; at = scrub.next, step = scrub.checkNext()) {
       for (const finding of step.findings) applyFinding(this.#batch, finding, nowMs);
-      // The scrub reads flushed data, and bridges gaps with the tree.
+      // The scrub reads flushed data, and bridges damage with the tree.
       if (step.findings.length > 0) await this.#write();
       if (step.sound === undefined) await this.#keepUnread({ origin, firstSeq: at, endSeq: scrub.next }, ordinal);
       else this.#project(step.sound, ordinal);
@@ -204,7 +206,7 @@ class ViewsRebuild {
   #project(found: FoundSegment, ordinal: number): void {
     this.#indexes.reserve(this.#batch, found.entries.length);
     projectSegment(this.#batch, this.#indexes, { ...found, nodes: [] }, ordinal);
-    this.#waiting += found.entries.length;
+    this.#waiting += found.segment.head.size - found.segment.firstSeq;
   }
 
   /**
@@ -216,15 +218,12 @@ class ViewsRebuild {
     this.#unread.set(origin, [...(this.#unread.get(origin) ?? []), stretch]);
     const hidden = { from: seqKey(origin, firstSeq), to: seqKey(origin, endSeq) };
     await copy(this.#target, 'hidden', hidden, (range) => readable(this.#source.range('hidden', range)));
-    for (let from = firstSeq; from < endSeq; from += maxSegmentRecords) {
-      const to = Math.min(endSeq, from + maxSegmentRecords);
-      const tree = treeOf(this.#target, origin);
-      this.#indexes.reserve(this.#batch, to - from);
-      for (let seq = from; seq < to; seq++) {
-        const id = unlessDamaged(() => tree.node(0, seq));
-        if (id !== undefined) this.#indexes.ids.add(id, { ordinal, seq });
-      }
-      this.#waiting += to - from;
+    for (let from = firstSeq; from < endSeq; ) {
+      const leaves = storedLeaves(this.#target, { origin, firstSeq: from, endSeq }).take(maxSegmentRecords).toArray();
+      this.#indexes.reserve(this.#batch, leaves.length);
+      for (const [seq, id] of leaves) this.#indexes.ids.add(id, { ordinal, seq });
+      this.#waiting += leaves.length;
+      from = (leaves.at(-1)?.[0] ?? endSeq) + 1;
       if (this.#waiting >= projectedEntries) await this.#write();
     }
   }

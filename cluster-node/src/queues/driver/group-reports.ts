@@ -8,12 +8,11 @@ import type {
 } from '@grapevine/shared/contracts/queue-api.ts';
 import { deadLetterTopic, jobKeyOf } from '@grapevine/shared/contracts/queue-headers.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { toHex } from '@grapevine/shared/log/bytes.ts';
 import { hlcFromHex, hlcMs, hlcToHex } from '@grapevine/shared/log/hlc.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { DataDamage, unlessDamaged } from '../../storage/store/damage.ts';
 import type { KeyValueReader } from '../../storage/store/key-value.ts';
-import { treeOf } from '../../storage/store/stored-log.ts';
+import { idAt } from '../../storage/store/stored-log.ts';
 import type { PostedMessage, TopicPlace } from '../../storage/views/postings.ts';
 import type { StoredEntry } from '../../storage/views/stored-entry.ts';
 import type { Views } from '../../storage/views/views.ts';
@@ -147,7 +146,7 @@ export class GroupReports {
 
   /** The Merkle tree also has the ids of damaged messages. */
   #idOf({ origin, seq }: Place): string | undefined {
-    return unlessDamaged(() => toHex(treeOf(this.#parts.store, origin).node(0, seq)));
+    return unlessDamaged(() => idAt(this.#parts.store, origin, seq)?.toHex());
   }
 
   #waiting(reason: WaitingReason): Pick<WaitingMessage, 'why' | 'atMs' | 'behind'> {

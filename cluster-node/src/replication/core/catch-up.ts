@@ -224,7 +224,7 @@ export class CatchUpCoordinator {
   }
 
   #count(stream: Stream, segment: Segment): void {
-    const [entries, bytes] = [segment.records.length, segment.bytes.length];
+    const [entries, bytes] = [segment.head.size - segment.firstSeq, segment.bytes.length];
     stream.entries += entries;
     stream.bytes += bytes;
     this.counts.entries += entries;

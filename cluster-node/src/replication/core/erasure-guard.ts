@@ -1,5 +1,5 @@
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
-import { type Segment, segmentFirstHlc } from '../wire/segment.ts';
+import { isGap, type Segment, segmentFirstHlc } from '../wire/segment.ts';
 import type { Now } from './ports.ts';
 
 /**
@@ -31,18 +31,26 @@ interface Offered {
  * - if that node is unreachable, segments that no peer has sent in full within `timeoutMs`, because the log could not
  *   grow otherwise.
  *
- * Entries whose bodies the archive has lost come with fields that no hash covers, so their age does not count.
+ * Entries whose bodies the archive has lost come with fields that no hash covers, so their age does not count. A gap
+ * counts as old only if this node could have pruned it too.
  */
 export class ErasureGuard {
   readonly #smallestAgeMs: number;
+  readonly #pruneAfterMs: number;
   readonly #isReachable: (origin: string) => boolean;
   readonly #offered = new Map<string, Offered>();
   #now: Now = { wallMs: 0, monotonicMs: 0 };
 
   /**
    * `smallestAgeMs`: infinite if no rule has an age. `isReachable`: whether the node with this origin can be reached.
+   * `pruneAfterMs`: infinite if this node does not prune.
    */
-  constructor(smallestAgeMs: number, isReachable: (origin: string) => boolean) {
+  constructor(
+    smallestAgeMs: number,
+    isReachable: (origin: string) => boolean,
+    pruneAfterMs = Number.POSITIVE_INFINITY,
+  ) {
+    this.#pruneAfterMs = pruneAfterMs;
     this.#smallestAgeMs = smallestAgeMs;
     this.#isReachable = isReachable;
   }
@@ -54,6 +62,10 @@ export class ErasureGuard {
 
   /** Whether to accept a segment from the origin `sender`. The segment has been verified otherwise. */
   allows(segment: Segment, sender: string): boolean {
+    if (isGap(segment) && segment.origin !== sender) {
+      const ageMs = this.#now.wallMs - hlcMs(segment.head.hlc);
+      return ageMs > Math.max(this.#smallestAgeMs, this.#pruneAfterMs) || this.#hasWaited(segment.origin);
+    }
     const last = segment.records.findLastIndex(({ kind }) => kind !== 'entry');
     if (last === -1 || segment.origin === sender) return true;
     if (segment.records.some(({ kind }) => kind === 'archived')) return this.#hasWaited(segment.origin);

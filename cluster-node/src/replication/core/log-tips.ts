@@ -5,8 +5,10 @@ import { peaks } from '@grapevine/shared/merkle/geometry.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import { damaged } from '../../storage/store/damage.ts';
 import type { CheckedSegment, NodeRun } from '../../storage/store/log-store.ts';
-import { checkSegmentContent, leavesOf, type Segment } from '../wire/segment.ts';
+import { joinGaps, treeBeforeGap } from '../wire/gap.ts';
+import { checkSegmentContent, decodeReceived, type Gap, isGap, leavesOf, type Segment } from '../wire/segment.ts';
 import type { ErasureGuard } from './erasure-guard.ts';
+import { withLeaves, withSegment } from './grow-tree.ts';
 import type { LogReader } from './ports.ts';
 
 /** The result of adding a received segment. */
@@ -16,7 +18,7 @@ export type Extension =
   | { readonly kind: 'known' }
   /** Entries before it are missing. */
   | { readonly kind: 'early' }
-  /** It may be what its origin wrote, but bodies are missing that other nodes should still have. */
+  /** It may be what its origin wrote, but it lacks bodies that this node or others may still have. */
   | { readonly kind: 'withheld' }
   /** It does not continue this node's copy of the log. */
   | { readonly kind: 'refused'; readonly reason: RefusalReason };
@@ -35,6 +37,8 @@ export class LogTips {
   readonly #tips = new Map<string, Frontier>();
   /** Origins whose logs are being replaced. */
   readonly #held = new Set<string>();
+  /** See `overtaken`. */
+  readonly #overtaken = new Map<string, Gap>();
 
   constructor(hash: TreeHash, verifier: HeadVerifier, log: LogReader, erasures: Pick<ErasureGuard, 'allows'>) {
     this.#hash = hash;
@@ -49,39 +53,53 @@ export class LogTips {
     return this.#tips.get(origin)?.size ?? 0;
   }
 
+  /**
+   * Verified gaps of peers inside which this node's logs end, by origin. Nothing proves that this node's last entries
+   * are part of such a gap, so it is accepted only once they are pruned here too.
+   */
+  get overtaken(): ReadonlyMap<string, Gap> {
+    return this.#overtaken;
+  }
+
   /** Verifies a segment that the node with the origin `sender` sent, and adds it if it continues its log. */
   extend(segment: Segment, sender: string): Extension {
     const size = this.size(segment.origin);
     if (segment.head.size <= size) return { kind: 'known' };
     // While a log is being replaced, it is unknown where it will end.
     if (segment.firstSeq > size || this.#held.has(segment.origin)) return { kind: 'early' };
-    if (segment.firstSeq < size) return { kind: 'refused', reason: 'overlap' };
+    const overlaps = segment.firstSeq < size;
+    if (overlaps && !isGap(segment)) return { kind: 'refused', reason: 'overlap' };
     const content = checkSegmentContent(segment);
     if (content === undefined) return { kind: 'refused', reason: 'bad-content' };
-    const { frontier, leafHashes, nodes } = this.grow(segment.origin, segment.records);
-    if (!equalBytes(frontier.root(), segment.head.root)) return { kind: 'refused', reason: 'bad-root' };
+    const leafHashes = leavesOf(this.#hash, segment.records);
+    const before = overlaps && isGap(segment) ? treeBeforeGap(this.#hash, segment) : this.#tipOf(segment.origin);
+    const grown = withSegment(this.#hash, before, { segment, leafHashes });
+    if (grown === undefined) return { kind: 'refused', reason: 'bad-root' };
     if (!this.#verifier.verify(segment.head)) return { kind: 'refused', reason: 'bad-signature' };
     if (!this.#erasures.allows(segment, sender)) return { kind: 'withheld' };
-    this.advance(segment.origin, frontier);
-    return { kind: 'extended', checked: { segment, entries: content, leafHashes, nodes } };
+    const obstacle = overlaps && isGap(segment) ? this.#obstacleTo(segment) : undefined;
+    if (obstacle !== undefined) return obstacle;
+    this.advance(segment.origin, grown.frontier);
+    return { kind: 'extended', checked: { segment, entries: content, leafHashes, nodes: grown.nodes } };
   }
 
   /** Returns the tree of `origin` with more records. It takes effect with `advance`. */
   grow(origin: string, records: Segment['records']): { frontier: Frontier; leafHashes: Uint8Array; nodes: NodeRun[] } {
-    const frontier = this.#tips.get(origin)?.clone() ?? new Frontier(this.#hash);
     const leafHashes = leavesOf(this.#hash, records);
-    const nodes: NodeRun[] = [];
-    frontier.append(leafHashes, (level, first, hashes) => nodes.push({ level, first, hashes }));
+    const { frontier, nodes } = withLeaves(this.#tipOf(origin), leafHashes);
     return { frontier, leafHashes, nodes };
   }
 
   advance(origin: string, frontier: Frontier): void {
     this.#tips.set(origin, frontier);
+    const gap = this.#overtaken.get(origin);
+    if (gap !== undefined && gap.head.size <= frontier.size) this.#overtaken.delete(origin);
   }
 
   /** Accepts no segments of `origin` until `replace` is called. */
   hold(origin: string): void {
     this.#held.add(origin);
+    this.#overtaken.delete(origin);
   }
 
   /** Continues the log of `origin` from this flushed head, or from the start if there is none. */
@@ -95,6 +113,21 @@ export class LogTips {
   rollBack(): void {
     this.#tips.clear();
     for (const head of this.#log.heads()) this.#tips.set(head.origin, this.#frontierOf(head));
+  }
+
+  #tipOf(origin: string): Frontier {
+    return this.#tips.get(origin) ?? new Frontier(this.#hash);
+  }
+
+  /** Returns why a gap that starts before the end of its log cannot be appended, or undefined if it can. */
+  #obstacleTo(gap: Gap): Extension | undefined {
+    const [bytes] = this.#log.segmentsFrom(gap.origin, gap.firstSeq, 1);
+    const own = bytes && decodeReceived(bytes);
+    if (isGap(own) && own.head.size === this.size(gap.origin)) {
+      return joinGaps(this.#hash, own, gap) === undefined ? { kind: 'refused', reason: 'bad-root' } : undefined;
+    }
+    this.#overtaken.set(gap.origin, gap);
+    return { kind: 'withheld' };
   }
 
   #frontierOf(head: SignedHead): Frontier {

@@ -1,6 +1,7 @@
 import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import { HybridClock, hlcFromHex, hlcMs, isFarAhead } from '@grapevine/shared/log/hlc.ts';
 import type { MemberDigest, NodeMessage } from '../wire/messages.ts';
+import type { Gap } from '../wire/segment.ts';
 import { AckTracker, type Cluster } from './acks.ts';
 import { CatchUpCoordinator, type CatchUpCounts, type CatchUpProgress } from './catch-up.ts';
 import { CommitPipeline } from './commit-pipeline.ts';
@@ -30,6 +31,8 @@ export interface ReplicaOptions extends GossipOptions {
   readonly catchUpBytes: number;
   /** The lowest age in milliseconds at which a retention rule erases bodies. Infinite if no rule depends on age. */
   readonly smallestRetentionMs: number;
+  /** Time in milliseconds after which this node prunes erased entries. Absent if it never does. */
+  readonly pruneAfterMs?: number | undefined;
   /** Whether this node must keep its origin. It then writes to its log even if that log ends far in the future. */
   readonly keepsOrigin?: boolean;
 }
@@ -98,9 +101,11 @@ export class Replica {
     this.#log = log;
     this.#keepsOrigin = options.keepsOrigin === true;
     this.flushed = new FlushedLog(hash, log.heads(), log.closedLogs);
+    // A node that has pruned the place where this one has to continue is no source for the bodies there.
     const isReachable = (origin: string): boolean =>
+      !this.#tips.overtaken.has(origin) &&
       this.#gossip.membership.reachable().some((member) => member.origin === origin);
-    this.#erasures = new ErasureGuard(options.smallestRetentionMs, isReachable);
+    this.#erasures = new ErasureGuard(options.smallestRetentionMs, isReachable, options.pruneAfterMs);
     this.#tips = new LogTips(hash, verifier, log, this.#erasures);
     this.#clock = new HybridClock();
     this.#writer = new Writer(signer, this.#tips, this.#clock, options.queueBytes);
@@ -157,6 +162,11 @@ export class Replica {
   /** How many entries of this node's own log the member with this origin has reported as flushed. */
   heldBy(origin: string): number {
     return this.#gossip.knowledge.heldBy(origin);
+  }
+
+  /** See `LogTips.overtaken`. */
+  get overtaken(): ReadonlyMap<string, Gap> {
+    return this.#tips.overtaken;
   }
 
   /** The records of all members, this node first. */

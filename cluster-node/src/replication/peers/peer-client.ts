@@ -4,6 +4,7 @@ import { type EncodedRequest, encodeRequest } from '@grapevine/shared/contracts/
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import type { HeadsResponse, Member } from '@grapevine/shared/contracts/node-api.ts';
 import { operations, type RequestOf, type ResponseOf } from '@grapevine/shared/contracts/operations.ts';
+import type { Holdings, PruningState } from '@grapevine/shared/contracts/pruning-api.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { errorFromProblem } from '@grapevine/shared/errors/problem.ts';
 import { connectionError } from '@grapevine/shared/http/connection-error.ts';
@@ -40,7 +41,15 @@ export interface PeerAccess {
 }
 
 /** The operations with a JSON response that nodes call. */
-type PeerOperation = 'heads' | 'root' | 'originRoot' | 'subtree' | 'proveConsistency' | 'vote';
+type PeerOperation =
+  | 'heads'
+  | 'root'
+  | 'originRoot'
+  | 'subtree'
+  | 'proveConsistency'
+  | 'vote'
+  | 'pruningState'
+  | 'holdings';
 
 /** Sends requests to another node's HTTP API. `signal` limits the time for all of them together. */
 export class PeerClient {
@@ -130,6 +139,17 @@ export class PeerClient {
     return body && { ...body, vector: decodeToken(body.vector) };
   }
 
+  /** Returns undefined if the peer is of a release before 0.4.0. */
+  pruningState(): Promise<PruningState | undefined> {
+    return this.#call('pruningState', {});
+  }
+
+  async holdings(origin: string, from: number): Promise<Holdings> {
+    const body = await this.#call('holdings', { id: origin, from });
+    if (body === undefined) throw this.#failed('does not say which entries it has');
+    return body;
+  }
+
   /** Returns undefined if the status is 404. */
   async #call<Name extends PeerOperation>(name: Name, input: RequestOf<Name>): Promise<ResponseOf<Name> | undefined> {
     const request = encodeRequest(name, input);
@@ -170,6 +190,7 @@ export class PeerClient {
 
   #refused(path: string, status: number, body: unknown): GrapevineError {
     const problem = errorFromProblem(body);
+    if (problem?.code === 'PRUNED') return problem;
     return this.#failed(
       problem === undefined
         ? `responded to ${path} with status ${status} and an invalid body`

@@ -3,6 +3,7 @@
  *
  * ```
  * segment = version u8 = 1 · origin 16 · firstSeq u48 · count u16 (1 to 256) · head · record × count
+ *         | version u8 = 1 · origin 16 · firstSeq u48 · count u16 = 0 · head · hash 32 × n       a gap, see gap.ts
  * head    = size u48 · root 32 · hlc u64 · publicKey 32 · signature 64
  * record  = 0 u8 · length u32 · entry bytes      an entry, see entry.ts
  *         | 1 u8 · leafHash 32                   an erased entry
@@ -20,6 +21,7 @@ import { DecodeError } from '@grapevine/shared/log/decode-error.ts';
 import { decodeEntry, type Entry, maxEntryBytes, writeEntry } from '@grapevine/shared/log/entry.ts';
 import { originLength, type SignedHead } from '@grapevine/shared/log/head.ts';
 import { pooledBytes } from '@grapevine/shared/log/pooled-bytes.ts';
+import { type NodeId, peaks, subtreesBetween } from '@grapevine/shared/merkle/geometry.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import { type ArchivedRecord, archivedEntry, type LocalEntry, requireArchivable } from './archived-record.ts';
 
@@ -31,10 +33,26 @@ export interface Segment {
   /** 32 hexadecimal digits. */
   readonly origin: string;
   readonly firstSeq: number;
-  /** `head.size` is `firstSeq` plus the number of records. */
+  /** `head.size` is `firstSeq` plus the number of records, except in a gap. */
   readonly head: SignedHead;
   readonly records: readonly SegmentRecord[];
+  /** Only in a gap, which has no records: the hashes of its `gapNodes`, concatenated. */
+  readonly gap?: Uint8Array;
   readonly bytes: Uint8Array;
+}
+
+/** What replaces neighbouring segments whose entries are all erased. It has the head of the last one. */
+export interface Gap extends Segment {
+  readonly gap: Uint8Array;
+}
+
+export function isGap(segment: Segment | undefined): segment is Gap {
+  return segment?.gap !== undefined;
+}
+
+/** The tree nodes that a gap contains: the subtrees that make up the log before it, then those that it replaces. */
+export function gapNodes(firstSeq: number, endSeq: number): NodeId[] {
+  return [...peaks(firstSeq), ...subtreesBetween(firstSeq, endSeq)];
 }
 
 /** The canonical bytes of an entry, or only its leaf hash after it was erased. */
@@ -60,8 +78,19 @@ const headerBytes = countAt + 2 + (6 + hashBytes + 8 + publicKeyBytes + signatur
 const entryHeaderBytes = 1 + 4;
 const wrongLength = 'A hash, key or signature of the segment has the wrong length.';
 
-/** Size of a segment with one erased record. Entries take more. */
-export const minSegmentBytes = headerBytes + 1 + hashBytes;
+/** Size of a gap with one hash. Records take more. */
+export const minSegmentBytes = headerBytes + hashBytes;
+
+/** Encodes a gap. `hashes` are those of its `gapNodes`. */
+export function encodeGap(firstSeq: number, head: SignedHead, hashes: readonly Uint8Array[]): Gap {
+  const length = headerBytes + hashes.length * hashBytes;
+  const writer = new ByteWriter(length, length);
+  const header = { origin: head.origin, firstSeq, head, records: [] };
+  writeHeader(writer, header);
+  for (const hash of hashes) writer.bytes(hash);
+  const bytes = writer.take();
+  return { ...header, gap: bytes.subarray(headerBytes), bytes };
+}
 
 /** Encodes a segment. Throws `RangeError` if its parts exceed the limits, which is a defect of the caller. */
 export function encodeSegment(segment: Omit<Segment, 'bytes'>): Uint8Array {
@@ -141,7 +170,7 @@ export function unsignedEntries(bytes: Uint8Array): Entry[] {
 
 /**
  * Decodes a segment. Its entries stay encoded, and all parts are views of `bytes`, which must not change afterwards. Throws
- * `DecodeError` for any bytes that `encodeSegment` does not produce. Does not verify the segment against the origin's tree.
+ * `DecodeError` for any bytes that neither `encodeSegment` nor `encodeGap` produces. Does not verify the segment.
  */
 export function decodeSegment(bytes: Uint8Array): Segment {
   const segment = decodeReceived(bytes);
@@ -166,6 +195,11 @@ export function decodeReceived(bytes: Uint8Array): Segment {
     publicKey: reader.bytes(publicKeyBytes),
     signature: reader.bytes(signatureBytes),
   };
+  if (count === 0 && head.size > firstSeq) {
+    const gap = reader.bytes(gapNodes(firstSeq, head.size).length * hashBytes);
+    reader.end();
+    return { origin, firstSeq, head, records: [], gap, bytes };
+  }
   const error = limitError(firstSeq, head.size, count, reader.remaining);
   if (error !== undefined) throw new DecodeError(error);
   const records: SegmentRecord[] = [];
@@ -191,6 +225,11 @@ export function entryLength({ firstSeq, records }: Segment, seq: number): number
   return record?.kind === 'entry' ? record.bytes.length : 0;
 }
 
+/** Whether no entry of the segment is left. True for a gap. */
+export function isAllErased({ records }: Segment): boolean {
+  return records.every(({ kind }) => kind === 'erased');
+}
+
 /** The leaf hash of a record. It is computed for entries, and not verified for others. */
 export function leafOf(hash: Pick<TreeHash, 'leaf'>, record: SegmentRecord): Uint8Array {
   return record.kind === 'entry' ? hash.leaf(record.bytes) : record.leafHash;
@@ -203,9 +242,12 @@ export function leavesOf(hash: Pick<TreeHash, 'leaf'>, records: readonly Segment
   return leaves;
 }
 
-/** Clock value of a segment's first record. */
-export function segmentFirstHlc(segment: Segment): bigint {
-  return segment.head.hlc - BigInt(segment.records.length - 1);
+/**
+ * Clock value of a segment's first entry. A gap does not have it, and gets the latest possible one. So searches by time
+ * can treat a gap like a long segment.
+ */
+export function segmentFirstHlc({ firstSeq, head }: Segment): bigint {
+  return head.hlc - BigInt(head.size - firstSeq - 1);
 }
 
 /**

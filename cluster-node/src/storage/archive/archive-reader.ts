@@ -164,7 +164,7 @@ export class ArchiveReader implements Bodies {
     const segments = await this.#segmentsFor(local);
     // Some may have been erased meanwhile.
     const now = this.#local(local.origin, local.firstSeq);
-    const left = items.filter(({ entry: { seq } }) => now?.records[seq - now.firstSeq]?.kind !== 'erased');
+    const left = items.filter(({ entry: { seq } }) => now === undefined || entryLength(now, seq) > 0);
     return left.map((item) => this.#entryIn(segments, local, item));
   }
 
@@ -286,7 +286,7 @@ export class ArchiveReader implements Bodies {
     const object = unlessDamaged(() => objectNamed(this.#parts.data, name));
     let bytes = 0;
     for (const segment of object?.segments ?? []) {
-      for (let seq = segment.firstSeq; seq < segment.head.size; seq++) bytes += entryLength(segment, seq);
+      for (const i of segment.records.keys()) bytes += entryLength(segment, segment.firstSeq + i);
     }
     return object !== undefined && bytes <= smallBytes;
   }

@@ -12,7 +12,7 @@ import { unlessDamaged } from '../store/damage.ts';
 import type { LogStore } from '../store/log-store.ts';
 import { segmentAt, treeOf } from '../store/stored-log.ts';
 import { allOf } from './all-of.ts';
-import { type ArchivedObject, blockEntries, objectsOf } from './blocks.ts';
+import { type ArchivedObject, blockEntries, nextBlock, objectsOf } from './blocks.ts';
 import { ObjectEraser } from './object-eraser.ts';
 import { ObjectRepairer } from './object-repairer.ts';
 import { ObjectUpdater, type ObjectUpdaterParts } from './object-updater.ts';
@@ -221,11 +221,12 @@ export class Archiver implements Stoppable {
     const start = readUploaded(store.flushed, ownOrigin);
     const objects: ArchivedObject[] = [];
     let end = start;
-    for (let bytes = 0; bytes < batchBytes && end < start + batchBlocks * blockEntries; end += blockEntries) {
+    for (let bytes = 0; bytes < batchBytes && end < start + batchBlocks * blockEntries; ) {
       const found = this.#objectsOf(ownOrigin, end);
       if (found === undefined) break;
       objects.push(...found);
       bytes += found.reduce((sum, { segments }) => sum + bytesOf(segments), 0);
+      end = nextBlock(store.flushed, ownOrigin, end);
     }
     this.#uploadsEnd = end;
     if (end === start) return false;

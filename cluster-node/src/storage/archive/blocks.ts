@@ -5,11 +5,12 @@
  * its end. So all nodes give one name to the same content, also when they do not have all bodies.
  */
 import { toHex } from '@grapevine/shared/log/bytes.ts';
-import { entryLength, maxSharedRecordBytes, type Segment } from '../../replication/wire/segment.ts';
+import { entryLength, isGap, maxSharedRecordBytes, type Segment } from '../../replication/wire/segment.ts';
 import { unlessDamaged } from '../store/damage.ts';
+import { sizeOf } from '../store/head-record.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import { seqKey, seqOfKey } from '../store/keys.ts';
-import { decodeStoredSegment, segmentAt } from '../store/stored-log.ts';
+import { decodeStoredSegment, gapAt, segmentAt } from '../store/stored-log.ts';
 
 export const blockEntries = 256;
 
@@ -18,7 +19,7 @@ export interface ArchivedObject {
   readonly name: string;
   readonly segments: readonly Segment[];
   /** Whether some may be missing, because they are in quarantine. */
-  readonly hasGaps: boolean;
+  readonly isIncomplete: boolean;
 }
 
 export function blockStart(seq: number): number {
@@ -30,17 +31,23 @@ export function blockStart(seq: number): number {
  * Throws `DataDamage`.
  */
 export function objectsOf(reader: KeyValueReader, origin: string, start: number): ArchivedObject[] | undefined {
+  if (sizeOf(reader, origin) < start + blockEntries) return undefined;
   const name = blockName(reader, origin, start);
-  if (name === undefined) return undefined;
   const range = { from: seqKey(origin, start), to: seqKey(origin, start + blockEntries) };
   const segments = Array.from(reader.range('segments', range), ([key, bytes]) =>
     decodeStoredSegment(origin, seqOfKey(key), bytes),
   );
   const large = segments.filter(isLarge).map(largeObject);
-  const shared = segments.filter((segment) => !isLarge(segment));
-  return shared.length === 0
+  const shared = segments.filter((segment) => !isLarge(segment) && !isGap(segment));
+  return shared.length === 0 || name === undefined
     ? large
-    : [{ name, segments: shared, hasGaps: hasGaps(reader, start, segments) }, ...large];
+    : [{ name, segments: shared, isIncomplete: isIncomplete(reader, start, segments) }, ...large];
+}
+
+/** The start of the block after the one at `start`, leaving out those that lie within a gap. */
+export function nextBlock(reader: KeyValueReader, origin: string, start: number): number {
+  const next = start + blockEntries;
+  return blockStart(gapAt(reader, origin, next)?.head.size ?? next);
 }
 
 /** The object with this name. Undefined if the log has no such object. Throws `DataDamage`. */
@@ -59,7 +66,7 @@ export function objectNameOf(reader: KeyValueReader, segment: Segment): string |
 /** The name of the block's object for entry `seq`. Undefined or throws like `objectsOf`. */
 export function sharedNameAt(reader: KeyValueReader, origin: string, seq: number): string | undefined {
   const segment = segmentAt(reader, origin, seq);
-  return segment && blockName(reader, origin, blockStart(segment.firstSeq));
+  return segment === undefined || isGap(segment) ? undefined : blockName(reader, origin, blockStart(segment.firstSeq));
 }
 
 /** The name of the object that entry `seq` has if it is large. Undefined if it cannot be. Throws `DataDamage`. */
@@ -68,11 +75,14 @@ export function largeNameAt(reader: KeyValueReader, origin: string, seq: number)
   return segment?.records.length === 1 ? largeName(segment) : undefined;
 }
 
-/** The name of the object of the block that starts at `start`. Undefined or throws like `objectsOf`. */
+/**
+ * The name of the object of the block that starts at `start`. Undefined or throws like `objectsOf`. A block whose last
+ * entry is pruned has no such object: nodes with an archive prune that entry last.
+ */
 export function blockName(reader: KeyValueReader, origin: string, start: number): string | undefined {
   // Segments have at most as many entries as a block, so the one with its last entry starts in it.
   const last = segmentAt(reader, origin, start + blockEntries - 1);
-  return last && `${origin}/${start}-${toHex(last.head.root)}`;
+  return last === undefined || isGap(last) ? undefined : `${origin}/${start}-${toHex(last.head.root)}`;
 }
 
 /** Segments with more than one record are never that large. */
@@ -80,7 +90,7 @@ export function isLarge(segment: Segment): boolean {
   return segment.records.length === 1 && entryLength(segment, segment.firstSeq) > maxSharedRecordBytes;
 }
 
-function hasGaps(reader: KeyValueReader, start: number, segments: readonly Segment[]): boolean {
+function isIncomplete(reader: KeyValueReader, start: number, segments: readonly Segment[]): boolean {
   return segments.some(({ origin, firstSeq }, i) => {
     if (i > 0) return firstSeq !== segments[i - 1]?.head.size;
     // The last segment of the block before may reach into this one.
@@ -89,7 +99,7 @@ function hasGaps(reader: KeyValueReader, start: number, segments: readonly Segme
 }
 
 function largeObject(segment: Segment): ArchivedObject {
-  return { name: largeName(segment), segments: [segment], hasGaps: false };
+  return { name: largeName(segment), segments: [segment], isIncomplete: false };
 }
 
 function largeName({ origin, firstSeq, head }: Segment): string {

@@ -141,7 +141,7 @@ export class ObjectEraser {
     const object = updater.local(() => objectNamed(store.flushed, name));
     if (object === 'damaged') return false;
     if (object !== undefined) await updater.erase(object);
-    return object?.hasGaps !== true;
+    return object?.isIncomplete !== true;
   }
 }
 

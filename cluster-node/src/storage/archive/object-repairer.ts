@@ -82,7 +82,7 @@ export class ObjectRepairer {
     if (object !== undefined) {
       const segments = object.segments.map((local) => withBodies(local, copies, hash));
       const { isBroken, lacking } = await updater.update({ ...object, segments }, { stores: true, erases: true });
-      if (isBroken || object.hasGaps) return lacking;
+      if (isBroken || object.isIncomplete) return lacking;
       // Only now, because this removes orphans, which may have had the last copy of a body.
       if (segments.some((local) => hasKind(local, 'erased')) && (await updater.erase(object)).isBroken) return [];
     }

@@ -129,11 +129,14 @@ function plan(object: ArchivedObject, decoded: DecodedObject, goal: Goal, hash: 
   const lacking = known.filter((segment) => hasKind(segment, 'archived'));
   const isDamaged = decoded.isDamaged || lacking.some((segment) => hasBodyOf(stored, segment, 'archived'));
   // The damaged bytes may be all that is left of a body, or the damage may be in this response only.
-  if (isDamaged && (lacking.length > 0 || object.hasGaps)) return { stored, lacking, isBroken: true, next: undefined };
+  if (isDamaged && (lacking.length > 0 || object.isIncomplete))
+    return { stored, lacking, isBroken: true, next: undefined };
   const state = { stored, lacking, isBroken: lacking.length > 0 };
   const byStart = new Map(known.map((segment) => [segment.firstSeq, segment]));
   if (isDamaged || (goal.stores && !hasAll(stored, object.segments))) {
-    const inQuarantine = object.hasGaps ? [...stored.values()].filter(({ firstSeq }) => !byStart.has(firstSeq)) : [];
+    const inQuarantine = object.isIncomplete
+      ? [...stored.values()].filter(({ firstSeq }) => !byStart.has(firstSeq))
+      : [];
     return { ...state, next: [...known.map(withoutLacking), ...inQuarantine].sort((a, b) => a.firstSeq - b.firstSeq) };
   }
   if (!goal.erases || !known.some((local) => hasBodyOf(stored, local, 'erased'))) return { ...state, next: undefined };

@@ -10,7 +10,7 @@
 import { toHex } from '@grapevine/shared/log/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
 import type { Segment } from '../../replication/wire/segment.ts';
-import { blockStart, isLarge } from '../archive/blocks.ts';
+import { blockEntries, blockStart, isLarge } from '../archive/blocks.ts';
 import type { Batch } from '../store/batch.ts';
 import type { KeyRange, KeyValueReader } from '../store/key-value.ts';
 import { afterPrefix, metaKey, seqKey, seqOfKey, successor } from '../store/keys.ts';
@@ -103,7 +103,15 @@ export function forgetExpiry(batch: Batch, done: readonly NotePlace[]): void {
   }
 }
 
-function usesArchive(batch: Batch): boolean {
+/** Whether the archive may still have erased messages of the block that starts at `seq`. */
+export function hasNotes(reader: KeyValueReader, { origin, seq }: NotePlace): boolean {
+  // The last segment of a block can reach far into the next one.
+  const to = keyOf(urgentPrefix, { origin, seq: seq + 2 * blockEntries });
+  const [urgent] = reader.range('meta', { from: keyOf(urgentPrefix, { origin, seq }), to });
+  return urgent !== undefined || reader.get('meta', keyOf(expiryPrefix, { origin, seq })) !== undefined;
+}
+
+export function usesArchive(batch: Batch): boolean {
   return batch.get('meta', mark) !== undefined;
 }
 

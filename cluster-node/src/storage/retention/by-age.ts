@@ -3,7 +3,7 @@ import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import type { Segment } from '../../replication/wire/segment.ts';
 import { readHeads } from '../store/head-record.ts';
 import { seqKey, seqOfKey, seqsFrom } from '../store/keys.ts';
-import { decodeStoredSegment, entryIn } from '../store/stored-log.ts';
+import { decodeStoredSegment, entriesLeftIn } from '../store/stored-log.ts';
 import {
   forgetPostponed,
   type Postponed,
@@ -100,17 +100,17 @@ function skipDamaged(slice: Slice, { nowMs }: Expiry, place: Omit<Postponed, 'un
 /** Erases the expired entries of a segment, except those that a work queue needs, which it returns. Throws `DataDamage`. */
 function eraseExpired(slice: Slice, expiry: Expiry, segment: Segment): LocalEntry[] {
   const [needed, due]: [LocalEntry[], number[]] = [[], []];
-  for (let seq = segment.firstSeq; seq < segment.head.size; seq++) {
-    const entry = entryIn(segment, seq);
-    if (entry === undefined || !hasExpired(entry, segment, expiry)) continue;
+  for (const entry of entriesLeftIn(segment)) {
+    if (!hasExpired(entry, segment, expiry)) continue;
     if (slice.isNeeded(entry.topic, entry)) needed.push(entry);
-    else due.push(seq);
+    else due.push(entry.seq);
   }
   if (due.length > 0) slice.eraseOrThrow(segment, due);
   return needed;
 }
 
-function hasExpired({ topic, key }: LocalEntry, segment: Segment, expiry: Expiry): boolean {
+/** Whether an entry of `segment` is too old by the rule of its topic. */
+export function hasExpired({ topic, key }: LocalEntry, segment: Segment, expiry: Expiry): boolean {
   const { maxAgeSeconds, keep } = expiry.rules.of(topic) ?? {};
   // Of messages with a key, `eraseReplaced` erases those that are not the newest.
   const isKept = keep !== undefined && key !== undefined;

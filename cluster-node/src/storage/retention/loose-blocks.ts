@@ -7,6 +7,7 @@
  */
 import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/log/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
+import type { Gap } from '../../replication/wire/segment.ts';
 import type { Batch } from '../store/batch.ts';
 import type { KeyRange, KeyValueReader } from '../store/key-value.ts';
 import { afterPrefix, metaKey, seqKey, seqOfKey } from '../store/keys.ts';
@@ -58,6 +59,17 @@ export function segmentsOf({ origin, firstSeq }: LooseBlock): KeyRange {
 export function forgetBlock(batch: Batch, block: LooseBlock): void {
   const key = keyOf(due, block);
   if (countIn(batch.get('meta', key)) === block.bytes) batch.delete('meta', key);
+}
+
+/** Forgets the blocks that lie within a gap. */
+export function forgetBlocksIn(batch: Batch, { origin, firstSeq, head }: Gap): void {
+  const [first, end] = [
+    { origin, firstSeq },
+    { origin, firstSeq: head.size - blockEntries + 1 },
+  ];
+  if (end.firstSeq <= firstSeq) return;
+  for (const prefix of [waiting, due])
+    batch.deleteRange('meta', { from: keyOf(prefix, first), to: keyOf(prefix, end) });
 }
 
 function keyOf(prefix: Uint8Array, { origin, firstSeq }: Omit<LooseBlock, 'bytes'>): Uint8Array {

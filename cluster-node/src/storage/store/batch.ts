@@ -27,6 +27,10 @@ export class Batch implements KeyValueReader {
     this.add({ table, key, value: undefined });
   }
 
+  deleteRange(table: Table, range: KeyRange): void {
+    for (const key of Array.from(this.range(table, range), ([key]) => Uint8Array.from(key))) this.delete(table, key);
+  }
+
   add(change: Change): void {
     let ofTable = this.#changes.get(change.table);
     if (ofTable === undefined) {

@@ -10,15 +10,18 @@ import { everything, metaKey, seqOfKey, seqsFrom } from './keys.ts';
 import { maxOrigins, Ordinals } from './ordinals.ts';
 import { PlaceIndex } from './place-index.ts';
 import { isManifestKey } from './run-manifest.ts';
-import { decodeStoredSegment, entryIn, treeOf } from './stored-log.ts';
+import { decodeStoredSegment, entriesLeftIn, storedLeaves } from './stored-log.ts';
 
 /**
  * Messages whose index records are only in memory. A larger number means fewer runs to search, but longer flushes, during
  * which all commits wait (about 2 ms for this number). It also means a longer start, because a start reads these messages
  * again.
  */
-const recentMessages = 4096;
+export const recentMessages = 4096;
 const checkpointKey = metaKey('checkpoint');
+
+/** The numbers of the two indexes in the table `runs`. */
+export const indexNumbers = [0, 1];
 
 /** The two indexes from hashes to places: by message id, and by author and idempotency key. */
 export class Indexes {
@@ -76,9 +79,10 @@ export class Indexes {
     const checkpoint = readCheckpoint(reader);
     for (const { ordinal, head } of readHeads(reader)) {
       const indexed = checkpoint.get(head.origin) ?? 0;
-      const tree = treeOf(reader, head.origin);
-      for (let seq = indexed; seq < head.size; seq++) this.ids.add(tree.node(0, seq), { ordinal, seq });
-      this.#recent += head.size - indexed;
+      for (const [seq, id] of storedLeaves(reader, { origin: head.origin, firstSeq: indexed, endSeq: head.size })) {
+        this.ids.add(id, { ordinal, seq });
+        this.#recent += 1;
+      }
       for (const [key, bytes] of reader.range('segments', seqsFrom(head.origin, indexed))) {
         for (const entry of readableEntries(head.origin, seqOfKey(key), bytes)) {
           if (entry.idempotencyKey === undefined) continue;
@@ -94,8 +98,7 @@ export class Indexes {
  */
 function readableEntries(origin: string, firstSeq: number, bytes: Uint8Array): LocalEntry[] {
   try {
-    const segment = decodeStoredSegment(origin, firstSeq, bytes);
-    return segment.records.flatMap((_, i) => entryIn(segment, firstSeq + i) ?? []);
+    return entriesLeftIn(decodeStoredSegment(origin, firstSeq, bytes));
   } catch (error) {
     if (error instanceof DataDamage) return [];
     throw error;

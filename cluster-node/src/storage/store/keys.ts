@@ -5,12 +5,13 @@
  * meta      name                                     → see the readers of each name
  * meta      "archive …"                             → see retention/archived-remains.ts and archive/
  * meta      "loose …"                               → see retention/loose-blocks.ts
+ * meta      "pruning …"                             → see pruning/
  * meta      "scrub"                                 → see damage/scrub-position.ts
  * meta      "unsigned"                              → see unsigned-commit.ts
  * meta      1 to 3 · topic · 0 · …                   → see views/state-records.ts
  * heads     origin 16                                → ordinal u16 · head, see head-record.ts
  * origins   ordinal u16                              → origin 16
- * segments  origin 16 · firstSeq u48                 → segment bytes as the origin produced them, or see archived-segment.ts
+ * segments  origin 16 · firstSeq u48                 → a segment or gap as in wire/segment.ts, or see archived-segment.ts
  * tiles     origin 16 · group u8 · tile u48          → hashes, see tiles.ts
  * topics    topic                                    → see topic-record.ts
  * postings  topic · 0 · hlc u64 · origin 16 · firstSeq u48 → see postings.ts

@@ -15,7 +15,7 @@ import {
   type Table,
   tables,
 } from './key-value.ts';
-import { packingChanges } from './pack-pages.ts';
+import { carefulDeletion, type PackedFile, packingChanges } from './pack-pages.ts';
 import { type InTurn, type PageCounts, wipePages } from './wipe-pages.ts';
 
 type BinaryDatabase = LmdbDatabase<Uint8Array, Uint8Array>;
@@ -76,7 +76,15 @@ export class LmdbKeyValue implements Database {
 
   write(changes: Iterable<Change>): Promise<void> {
     const all = [...changes];
-    const written = this.#written.then(() => this.#commit(all));
+    const deleted = all.filter(({ table, value }) => value === undefined && table === 'segments').map(({ key }) => key);
+    // Segments contain the texts of messages, which an erasure has to find later.
+    const careful = (): Change[] => [...carefulDeletion(this.#packedFile(), 'segments', deleted), ...all];
+    return this.#enqueue(deleted.length === 0 ? () => all : careful);
+  }
+
+  /** Calls `changes` after all earlier writes, and applies exactly these. */
+  #enqueue(changes: () => readonly Change[]): Promise<void> {
+    const written = this.#written.then(() => this.#commit(changes()));
     this.#written = written;
     return written.catch((error: unknown) => {
       // Writes called meanwhile fail with this one. Later ones may succeed.
@@ -109,32 +117,24 @@ export class LmdbKeyValue implements Database {
       pages: () => countPages(this.#databases.values(), statSync(dataFile(this.#folder)).size),
       keys: this.#keys.bind(this),
       requireRoom: (bytes: number) => requireRoom(this.#folder, bytes),
-      write: (changes: readonly Change[]) => this.write(changes),
+      write: (changes: readonly Change[]) => this.#enqueue(() => changes),
     };
     return wipePages(file, places, inTurn, stop);
   }
 
   async pack(table: Table, range: KeyRange, inTurn: InTurn): Promise<void> {
-    const file = {
-      pageBytes: countPages([this.#database(table)], 0).bytes,
-      keys: this.#keys.bind(this),
-      shortValue: (of: Table, key: Uint8Array, maxBytes: number) => {
-        const lent = this.#database(of).getBinaryFast(key);
-        return lent === undefined || lent.length > maxBytes ? undefined : copyOf(lent);
-      },
-    };
     let refusal: unknown;
     await inTurn(async () => {
       let changes: Change[];
       try {
-        changes = packingChanges(file, table, range);
+        changes = packingChanges(this.#packedFile(), table, range);
         await requireRoom(this.#folder, changesLength(changes));
       } catch (error) {
         // An error in a turn counts as a failed write, after which the store refuses publishes for a while.
         refusal = error;
         return;
       }
-      if (changes.length > 0) await this.write(changes);
+      if (changes.length > 0) await this.#enqueue(() => changes);
     });
     if (refusal !== undefined) throw refusal;
   }
@@ -173,6 +173,17 @@ export class LmdbKeyValue implements Database {
     } catch (error) {
       throw diskTrouble(await commitErrorOf(error));
     }
+  }
+
+  #packedFile(): PackedFile {
+    return {
+      pageBytes: countPages([this.#database('segments')], 0).bytes,
+      keys: this.#keys.bind(this),
+      shortValue: (of: Table, key: Uint8Array, maxBytes: number) => {
+        const lent = this.#database(of).getBinaryFast(key);
+        return lent === undefined || lent.length > maxBytes ? undefined : copyOf(lent);
+      },
+    };
   }
 
   #keys(table: Table, { from, to, reverse = false }: KeyRange, limit: number): Uint8Array[] {

@@ -1,4 +1,5 @@
 import type { SignedHead } from '@grapevine/shared/log/head.ts';
+import type { Frontier } from '@grapevine/shared/merkle/frontier.ts';
 import type { NodeReader } from '@grapevine/shared/merkle/tree-reader.ts';
 import type { ClosedLogs } from '../../replication/closed-logs/closed-logs.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
@@ -18,6 +19,12 @@ export interface NodeRun {
   readonly hashes: Uint8Array;
 }
 
+/** A tree after a segment was appended, and the nodes that this has completed. */
+export interface GrownTree {
+  readonly frontier: Frontier;
+  readonly nodes: NodeRun[];
+}
+
 /** A segment whose signature, sequence and root were verified against its log. Only such segments may be committed. */
 export interface CheckedSegment {
   readonly segment: Segment;
@@ -31,7 +38,7 @@ export interface CheckedSegment {
 
 /**
  * A change to stored data, for retention and repair. It reads and changes `batch` synchronously and without I/O. It must be
- * quick, because commits wait for it. Trees and heads must not change, and the views must still match the logs afterwards.
+ * quick, because commits wait for it. Roots and heads must not change, and the views must still match the logs afterwards.
  */
 export type Maintenance<Result> = (batch: Batch, indexes: Indexes) => Result;
 
@@ -42,6 +49,7 @@ export type Maintenance<Result> = (batch: Batch, indexes: Indexes) => Result;
  * - D1: reads only return flushed data, which a crash cannot undo.
  * - D2: a commit is atomic: all its segments with tree and views, or nothing.
  * - D3: the segments of an origin are contiguous: `commit` rejects a segment whose `firstSeq` is not the size of the log.
+ *   Only a gap may start earlier, inside a gap with which the log ends.
  */
 export interface LogStore {
   /** The newest signed head of every origin, in no particular order. */
@@ -65,7 +73,7 @@ export interface LogStore {
   segmentsFrom(origin: string, seq: number, maxBytes: number): Uint8Array[];
   /** The logs of nodes that are gone, according to the flushed records. */
   readonly closedLogs: ClosedLogs;
-  /** The complete tree nodes of `origin`. Reading a missing node throws `DataDamage`. */
+  /** The complete tree nodes of `origin`. Reading a missing node throws `PRUNED` or `DataDamage`. */
   tree(origin: string): NodeReader;
   /** All flushed data, for checks. */
   readonly flushed: KeyValueReader;

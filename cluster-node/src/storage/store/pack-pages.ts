@@ -12,6 +12,8 @@
  * - A page that a transaction has emptied is reused without being cleared, also in places where `wipePages` does not
  *   look. So the values are replaced by zeros while they move, and get their bytes back at the end.
  */
+
+import { compareBytes, toHex } from '@grapevine/shared/log/bytes.ts';
 import type { Change, KeyRange, Table } from './key-value.ts';
 import { firstKey, lastKey } from './keys.ts';
 
@@ -57,6 +59,29 @@ export function packingChanges(file: PackedFile, table: Table, { from, to }: Key
   return [...moving.map(blank), ...packed.flatMap((run) => insertAgain(run.map(blank), spacer)), ...moving];
 }
 
+/**
+ * Returns changes that delete `keys` without leaving copies of any value in reused pages. Deleting makes LMDB move
+ * values between neighbouring pages, so they are zeros meanwhile, as they are during packing.
+ */
+export function carefulDeletion(file: PackedFile, table: Table, keys: readonly Uint8Array[]): Change[] {
+  const doomed = new Set(keys.map(toHex));
+  const near = new Map<string, Uint8Array>();
+  /** The neighbours of the keys before this one have been collected. */
+  let reached: Uint8Array = firstKey;
+  for (const key of keys.toSorted(compareBytes)) {
+    if (compareBytes(key, reached) < 0) continue;
+    const before = file.keys(table, { from: firstKey, to: key, reverse: true }, neighbours);
+    const after = [...file.keys(table, { from: key, to: lastKey }, 4 * neighbours)];
+    for (const one of [...before, ...after]) near.set(toHex(one), one);
+    reached = after[3 * neighbours] ?? lastKey;
+  }
+  // Longer values have pages of their own, which do not move.
+  const read = (key: Uint8Array): Change => ({ table, key, value: file.shortValue(table, key, file.pageBytes / 2) });
+  const moving = Array.from(near.values(), read).filter(isStored);
+  const deletions = keys.map((key) => ({ table, key, value: undefined }));
+  return [...moving.map(blank), ...deletions, ...moving.filter(({ key }) => !doomed.has(toHex(key)))];
+}
+
 /** Splits `values` at those that stay where they are. */
 function runsIn(values: readonly Change[]): Stored[][] {
   const runs: Stored[][] = [[]];
@@ -85,7 +110,8 @@ function insertAgain(run: readonly Change[], filling: Uint8Array): Change[] {
   return [...changes, deleted(spacer(spacers))];
 }
 
-const zeros = new Uint8Array(maxValueBytes);
+/** As long as half of the largest page that LMDB supports. */
+const zeros = new Uint8Array(32 * 1024);
 
 function blank(stored: Stored): Change {
   return { ...stored, value: zeros.subarray(0, stored.value.length) };

@@ -1,7 +1,7 @@
 import { DataDamage, unlessDamaged } from './damage.ts';
 import type { KeyValueReader } from './key-value.ts';
 import { prefixBytes, recordBytes } from './place-record.ts';
-import { readManifest, type SortedRun } from './run-manifest.ts';
+import { compacting, readManifest, type SortedRun } from './run-manifest.ts';
 import { readChunk, recordsPerChunk } from './run-search.ts';
 
 /** With 10 bits and 6 probes for each record, one in a hundred searches reads a run without need. */
@@ -63,6 +63,8 @@ export class RunFilters {
     let room = maxBytes;
     let left = chunksPerStep;
     for (const run of runs) {
+      // The last chunk of a compaction's output still changes, and its final length is not known.
+      if (run.level === compacting && run.into === 0) continue;
       const filter = this.#filters.get(run.id) ?? { bits: new Uint32Array(wordsFor(run, runs)), next: run.first };
       room -= filter.bits.byteLength;
       if (room < 0) break;

@@ -15,6 +15,9 @@ export interface SortedRun {
   readonly end: number;
 }
 
+/** The level of the runs that take part in a compaction, which other merges leave alone. */
+export const compacting = 0xff;
+
 export interface Manifest {
   /** Starts with 1. */
   readonly nextId: number;

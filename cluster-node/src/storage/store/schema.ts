@@ -5,9 +5,16 @@ import { readHeads } from './head-record.ts';
 import type { Change, KeyValueReader, KeyValueStore } from './key-value.ts';
 import { metaKey, seqKey, seqOfKey } from './keys.ts';
 
-/** Version of the layout that `keys.ts` describes. A node does not open data with another version. */
-const schemaVersion = 1;
+/** Versions of the layout that `keys.ts` describes. Data gets the second one with its first gap. */
+const [schemaVersion, versionWithGaps] = [1, 2];
 const schemaKey = metaKey('schema');
+
+/** Keeps releases before 0.4.0 from opening the data. They would take its gaps for damage. */
+export const gapsMark: Change = { table: 'meta', key: schemaKey, value: Uint8Array.of(0, versionWithGaps) };
+
+export function mayHaveGaps(data: KeyValueReader): boolean {
+  return data.get('meta', schemaKey)?.[1] === versionWithGaps;
+}
 /**
  * Version of the views that were added after release 0.1.0, which opens data with them and does not update them. While they are being built, the
  * record is `0 · origin 16 · seq u48` instead: they include all logs before this origin, and its entries before `seq`.
@@ -53,9 +60,9 @@ export function checkSchema(data: KeyValueReader): boolean {
     return false;
   }
   const found = readStored('Schema version', () => new ByteReader(mark).u16());
-  if (found === schemaVersion) return true;
+  if (found === schemaVersion || found === versionWithGaps) return true;
   throw new GrapevineError(
     'DATA_FORMAT_UNKNOWN',
-    `The data has layout ${found}, this program expects layout ${schemaVersion}.`,
+    `The data has layout ${found}, this program expects layout ${schemaVersion} or ${versionWithGaps}.`,
   );
 }

@@ -8,15 +8,24 @@
  * invariants:
  *
  * - S1: the records of a run are strictly ascending, also across its chunks.
- * - S2: all input records up to the output's last record are in the output too.
+ * - S2: all input records up to the output's last record are in the output too, unless a compaction left them out.
  */
 
-import { pooledBytes } from '@grapevine/shared/log/pooled-bytes.ts';
+import { equalBytes } from '@grapevine/shared/log/bytes.ts';
 import { wordsOf } from '@grapevine/shared/merkle/words.ts';
 import type { Batch } from './batch.ts';
+import type { KeyValueReader } from './key-value.ts';
 import { chunkKey } from './keys.ts';
-import { afterAllRecords, compareAt, copyRecord, recordBytes, roughOrderOf } from './place-record.ts';
-import { type Manifest, readManifest, type SortedRun, writeManifest } from './run-manifest.ts';
+import {
+  afterAllRecords,
+  compareAt,
+  copyRecord,
+  type Place,
+  placeOf,
+  recordBytes,
+  roughOrderOf,
+} from './place-record.ts';
+import { compacting, type Manifest, readManifest, type SortedRun, writeManifest } from './run-manifest.ts';
 import { readChunk, recordsPerChunk } from './run-search.ts';
 
 /**
@@ -26,14 +35,15 @@ import { readChunk, recordsPerChunk } from './run-search.ts';
 const fanOut = 4;
 const chunkBytes = recordsPerChunk * recordBytes;
 
+/** Tells whether a merge keeps the record at an offset of a chunk. */
+type RecordFilter = (chunk: Uint8Array, at: number) => boolean;
+
 /** Adds sorted records as a new run. */
 export function addRun(batch: Batch, index: number, sorted: Uint8Array): void {
   if (sorted.length === 0) return;
   const { nextId, runs } = readManifest(batch, index);
   const empty = { id: nextId, level: 0, into: 0, first: 0, end: 0 };
-  const chunks: Uint8Array[] = [];
-  for (let at = 0; at < sorted.length; at += chunkBytes) chunks.push(sorted.subarray(at, at + chunkBytes));
-  writeManifest(batch, index, { nextId: nextId + 1, runs: [...runs, append(batch, index, empty, chunks)] });
+  writeManifest(batch, index, { nextId: nextId + 1, runs: [...runs, append(batch, index, empty, sorted)] });
 }
 
 /**
@@ -42,7 +52,7 @@ export function addRun(batch: Batch, index: number, sorted: Uint8Array): void {
  */
 export function mergeRuns(batch: Batch, index: number, budget: number): void {
   let manifest = readManifest(batch, index);
-  const levels = 1 + Math.max(0, ...manifest.runs.map(({ level }) => level));
+  const levels = 1 + Math.max(0, ...manifest.runs.map(({ level }) => (level === compacting ? 0 : level)));
   let left = budget * (levels + 1);
   for (let level = 0; level <= levels && left > 0; level++) {
     manifest = startMerge(manifest, level);
@@ -54,6 +64,49 @@ export function mergeRuns(batch: Batch, index: number, budget: number): void {
     manifest = { ...manifest, runs: manifest.runs.flatMap((run) => step.replaced.get(run.id) ?? run) };
   }
   writeManifest(batch, index, manifest);
+}
+
+/** Starts a *compaction*: a merge of all runs into one, which leaves out records that are no longer needed. */
+export function startCompaction(batch: Batch, index: number): void {
+  const { nextId, runs } = readManifest(batch, index);
+  const inputs = runs.map((run) => ({ ...run, level: compacting, into: nextId }));
+  const output = { id: nextId, level: compacting, into: 0, first: 0, end: 0 };
+  writeManifest(batch, index, { nextId: nextId + 1, runs: [...inputs, output] });
+}
+
+export function isCompacting(reader: KeyValueReader, index: number): boolean {
+  return readManifest(reader, index).runs.some(({ level }) => level === compacting);
+}
+
+/** Continues a compaction for about one chunk of each run. `newRunRecords` is the usual length of a run of level 0. */
+export function continueCompaction(
+  batch: Batch,
+  index: number,
+  newRunRecords: number,
+  isNeeded: (place: Place) => boolean,
+): void {
+  const manifest = readManifest(batch, index);
+  const output = manifest.runs.find(({ level, into }) => level === compacting && into === 0);
+  if (output === undefined) return;
+  const inputs = manifest.runs.filter(({ into }) => into === output.id);
+  let previous: Uint8Array = new Uint8Array(0);
+  const keeps: RecordFilter = (chunk, at) => {
+    const record = chunk.subarray(at, at + recordBytes);
+    // The inputs and the output of a merge that was under way have some records in common.
+    const isNew = !equalBytes(record, previous);
+    previous = record;
+    return isNew && isNeeded(placeOf(record));
+  };
+  // A step that keeps no record has to use up a chunk, or the next one would read the same records.
+  const { replaced } = mergeStep(batch, index, inputs, output, (inputs.length + 1) * recordsPerChunk, keeps);
+  const runs = manifest.runs.flatMap((run) => replaced.get(run.id) ?? run);
+  const isDone = runs.every(({ into }) => into !== output.id);
+  const finish = (run: SortedRun): SortedRun[] => {
+    const level = Math.floor(Math.log((run.end * recordsPerChunk) / newRunRecords) / Math.log(fanOut));
+    return run.end === 0 ? [] : [{ ...run, level: Math.max(0, level) }];
+  };
+  const next = runs.flatMap((run) => (isDone && run.id === output.id ? finish(run) : run));
+  writeManifest(batch, index, { ...manifest, runs: next });
 }
 
 /** Starts merging the oldest runs of `level` into a new run, if there are enough and no merge of that level is under way. */
@@ -69,48 +122,38 @@ function startMerge(manifest: Manifest, level: number): Manifest {
 }
 
 interface MergeStep {
-  /** Number of records moved. */
+  /** Number of records that were moved or left out. */
   readonly moved: number;
   /** The new state of the runs that took part, by id. An input that is used up has no run any more. */
   readonly replaced: ReadonlyMap<number, readonly SortedRun[]>;
 }
 
-/** Moves records in whole chunks from the inputs to the output, until `budget` is used up or no records are left. */
+/** Moves records from the inputs to the output, until `budget`, rounded up to whole chunks, is used up or none is left. */
 function mergeStep(
   batch: Batch,
   index: number,
   inputs: readonly SortedRun[],
   output: SortedRun,
   budget: number,
+  keeps?: RecordFilter,
 ): MergeStep {
   const last = output.first === output.end ? undefined : readChunk(batch, index, output, output.end - 1);
   const cursors = inputs.map((run) => new RunCursor(batch, index, run, last?.subarray(-recordBytes)));
-  const chunks: Uint8Array[] = [];
-  let moved = 0;
-  let finished = false;
-  while (!finished && moved < budget) {
-    const chunk = nextChunk(cursors);
-    finished = chunk.length < chunkBytes;
-    if (chunk.length > 0) chunks.push(chunk);
-    moved += chunk.length / recordBytes;
-  }
-  const replaced = new Map(cursors.map((cursor) => [cursor.run.id, cursor.deleteConsumed()]));
-  return { moved, replaced: replaced.set(output.id, [append(batch, index, output, chunks)]) };
-}
-
-/** The next records of all cursors in order: a full chunk, or the rest. */
-function nextChunk(cursors: readonly RunCursor[]): Uint8Array {
-  const chunk = pooledBytes(chunkBytes);
-  const words = wordsOf(chunk);
-  let records = 0;
-  while (records < recordsPerChunk) {
-    const least = leastOf(cursors);
-    if (least === undefined) break;
-    copyRecord(least.words, least.at / recordBytes, words, records);
-    records += 1;
+  // A last chunk that is not full is written again, because steps that keep few records would leave many such chunks.
+  const begun = last !== undefined && last.length < chunkBytes && keeps !== undefined ? last : new Uint8Array(0);
+  const limit = Math.ceil(budget / recordsPerChunk) * recordsPerChunk;
+  const merged = new Uint8Array(begun.length + limit * recordBytes);
+  merged.set(begun);
+  const words = wordsOf(merged);
+  let [moved, kept] = [0, begun.length / recordBytes];
+  for (let least = leastOf(cursors); least !== undefined && moved < limit; least = leastOf(cursors), moved++) {
+    if (keeps?.(least.chunk, least.at) !== false) copyRecord(least.words, least.at / recordBytes, words, kept++);
     least.advance();
   }
-  return chunk.subarray(0, records * recordBytes);
+  const before = begun.length === 0 ? output : { ...output, end: output.end - 1 };
+  const longer = append(batch, index, before, merged.subarray(0, kept * recordBytes));
+  const replaced = new Map(cursors.map((cursor) => [cursor.run.id, cursor.deleteConsumed()]));
+  return { moved, replaced: replaced.set(output.id, [longer]) };
 }
 
 function leastOf(cursors: readonly RunCursor[]): RunCursor | undefined {
@@ -185,8 +228,11 @@ class RunCursor {
   }
 }
 
-/** Appends chunks to a run. Returns the longer run. */
-function append(batch: Batch, index: number, run: SortedRun, chunks: readonly Uint8Array[]): SortedRun {
-  for (const [i, chunk] of chunks.entries()) batch.put('runs', chunkKey(index, run.id, run.end + i), chunk);
-  return { ...run, end: run.end + chunks.length };
+/** Appends records to a run, in new chunks. Returns the longer run. */
+function append(batch: Batch, index: number, run: SortedRun, records: Uint8Array): SortedRun {
+  let { end } = run;
+  for (let at = 0; at < records.length; at += chunkBytes) {
+    batch.put('runs', chunkKey(index, run.id, end++), records.subarray(at, at + chunkBytes));
+  }
+  return { ...run, end };
 }

@@ -1,22 +1,29 @@
 /** Reads the log of one origin, from flushed data or from a batch. */
+
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { toHex } from '@grapevine/shared/log/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
-import { TileReader } from '@grapevine/shared/merkle/tiles.ts';
+import { half, type NodeId } from '@grapevine/shared/merkle/geometry.ts';
+import { hashIn, locate, TileReader, tileWidth } from '@grapevine/shared/merkle/tiles.ts';
 import type { NodeReader } from '@grapevine/shared/merkle/tree-reader.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import {
   decodeRecord,
   decodeSegment,
+  type Gap,
+  isGap,
   minSegmentBytes,
   type Segment,
   segmentFirstSeq,
   segmentHeadSize,
 } from '../../replication/wire/segment.ts';
 import { decodeArchivedSegment, lacksBodies } from './archived-segment.ts';
-import { damaged, readStored } from './damage.ts';
+import { damaged, readStored, unlessDamaged } from './damage.ts';
 import { sizeOf } from './head-record.ts';
 import type { KeyValueReader } from './key-value.ts';
-import { afterPrefix, everything, seqKey, seqOfKey, seqsDownFrom, seqsFrom, tileKey } from './keys.ts';
+import { afterPrefix, everything, seqKey, seqOfKey, seqsDownFrom, seqsFrom, tileKey, tileOfKey } from './keys.ts';
+import type { Stretch } from './quarantine.ts';
+import { mayHaveGaps } from './schema.ts';
 
 /** The origins in the keys of `table`, in order. */
 export function* originsIn(reader: KeyValueReader, table: 'heads' | 'segments' | 'tiles'): Generator<string> {
@@ -41,6 +48,12 @@ export function segmentAt(reader: KeyValueReader, origin: string, seq: number): 
   }
   if (seq < sizeOf(reader, origin)) throw damaged(`Entry ${origin}/${seq}: its segment is missing.`, { origin, seq });
   return undefined;
+}
+
+/** The gap that contains entry `seq`. Undefined if the entry is not pruned, or its place cannot be read. */
+export function gapAt(reader: KeyValueReader, origin: string, seq: number): Gap | undefined {
+  const segment = mayHaveGaps(reader) ? unlessDamaged(() => segmentAt(reader, origin, seq)) : undefined;
+  return isGap(segment) ? segment : undefined;
 }
 
 /** The segment that starts with entry `firstSeq`. Throws `DataDamage` if it is missing. */
@@ -72,17 +85,57 @@ export function entryIn(segment: Segment, seq: number): LocalEntry | undefined {
   return readStored(`Entry ${origin}/${seq}`, () => decodeRecord(record), { origin, seq });
 }
 
+/** The entries of a segment that have not been erased. */
+export function entriesLeftIn(segment: Segment): LocalEntry[] {
+  return segment.records.flatMap((_, i) => entryIn(segment, segment.firstSeq + i) ?? []);
+}
+
 /**
  * The complete tree nodes of `origin`. Use the result immediately, because it caches tiles of the snapshot that it reads
- * first.
+ * first. It throws `PRUNED` for a node that a gap has replaced, and `DataDamage` for any other that is missing.
  */
 export function treeOf(reader: KeyValueReader, origin: string): NodeReader {
   const tiles = new TileReader((group, tile) => reader.get('tiles', tileKey(origin, group, tile)));
   return {
-    // Attribute damage to the last entry under the node, whose segment completed it.
-    node: (level, index) =>
-      readStored(`Tree of ${origin}`, () => tiles.node(level, index), { origin, seq: (index + 1) * 2 ** level - 1 }),
+    node(level, index) {
+      // Attribute damage to the last entry under the node, whose segment completed it.
+      const place = { origin, seq: (index + 1) * 2 ** level - 1 };
+      try {
+        return readStored(`Tree of ${origin}`, () => tiles.node(level, index), place);
+      } catch (error) {
+        throw prunedError(reader, origin, { level, index }) ?? error;
+      }
+    },
   };
+}
+
+/** A node is pruned if its parent lies within one gap. */
+function prunedError(reader: KeyValueReader, origin: string, { level, index }: NodeId): GrapevineError | undefined {
+  const parentLeaves = 2 ** (level + 1);
+  const gap = gapAt(reader, origin, half(index) * parentLeaves);
+  if (gap === undefined || gap.head.size < (half(index) + 1) * parentLeaves) return undefined;
+  const entries = `${gap.firstSeq} to ${gap.head.size - 1}`;
+  return new GrapevineError('PRUNED', `The entries ${entries} of origin ${origin} have been pruned.`);
+}
+
+/** The id of an entry of the log, also of an erased one. Undefined if it is pruned. Throws `DataDamage`. */
+export function idAt(reader: KeyValueReader, origin: string, seq: number): Uint8Array | undefined {
+  return gapAt(reader, origin, seq) === undefined ? treeOf(reader, origin).node(0, seq) : undefined;
+}
+
+/** The leaves that the stored tree has in a stretch, with their sequence numbers. Takes no time for pruned ones. */
+export function* storedLeaves(
+  reader: KeyValueReader,
+  { origin, firstSeq, endSeq }: Stretch,
+): Generator<[seq: number, hash: Uint8Array]> {
+  const from = tileKey(origin, 0, Math.floor(firstSeq / tileWidth));
+  for (const [key, tile] of reader.range('tiles', { from, to: tileKey(origin, 0, Math.ceil(endSeq / tileWidth)) })) {
+    const start = tileOfKey(key).tile * tileWidth;
+    for (let seq = Math.max(firstSeq, start); seq < Math.min(endSeq, start + tileWidth); seq++) {
+      const hash = hashIn(tile, locate(0, seq).offset);
+      if (hash !== undefined) yield [seq, hash];
+    }
+  }
 }
 
 /**

@@ -1,10 +1,18 @@
 import { TileWriter } from '@grapevine/shared/merkle/tiles.ts';
+import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
+import { joinGaps, treeAfterGap } from '../../replication/wire/gap.ts';
+import { isGap } from '../../replication/wire/segment.ts';
+import { noteErasure } from '../pruning/erased-blocks.ts';
+import { noteMissed } from '../pruning/missed-entries.ts';
+import { storeGap } from '../pruning/stored-gaps.ts';
 import { encodeStoredSegment } from '../store/archived-segment.ts';
 import type { Batch } from '../store/batch.ts';
-import { encodeHeadRecord, readHead } from '../store/head-record.ts';
+import { encodeHeadRecord, readHead, sizeOf } from '../store/head-record.ts';
 import type { Indexes } from '../store/indexes.ts';
 import { originKey, seqKey, tileKey } from '../store/keys.ts';
 import type { CheckedSegment } from '../store/log-store.ts';
+import { gapAt } from '../store/stored-log.ts';
+import { writeNodes } from '../store/tree-changes.ts';
 import { projectSegment } from './projection.ts';
 
 /**
@@ -14,14 +22,60 @@ import { projectSegment } from './projection.ts';
 export function appendSegment(batch: Batch, indexes: Indexes, checked: CheckedSegment): void {
   const { segment, nodes } = checked;
   const { origin, firstSeq, head } = segment;
-  indexes.reserve(batch, segment.records.length);
+  // The tree can keep the leaf at each end of a gap, and a start indexes those like any other.
+  indexes.reserve(batch, isGap(segment) ? 2 : segment.records.length);
   const ordinal = readHead(batch, origin)?.ordinal ?? indexes.ordinals.assign(batch, origin);
+  batch.put('heads', originKey(origin), encodeHeadRecord({ ordinal, head }));
+  if (isGap(segment) || checked.entries.includes(undefined)) {
+    noteMissed(batch, segment);
+    noteErasure(batch, origin, firstSeq);
+  }
+  if (isGap(segment)) {
+    writeNodes(batch, origin, nodes);
+    storeGap(batch, segment);
+    return;
+  }
   // A peer sends a segment without its bodies if the archive has lost them.
   const isBodiless = segment.records.some(({ kind }) => kind === 'archived');
   batch.put('segments', seqKey(origin, firstSeq), isBodiless ? encodeStoredSegment(segment) : segment.bytes);
   const tiles = new TileWriter((group, tile) => batch.get('tiles', tileKey(origin, group, tile)));
   for (const { level, first, hashes } of nodes) tiles.add(level, first, hashes);
   for (const { group, tile, bytes } of tiles.take()) batch.put('tiles', tileKey(origin, group, tile), bytes);
-  batch.put('heads', originKey(origin), encodeHeadRecord({ ordinal, head }));
   projectSegment(batch, indexes, checked, ordinal);
+}
+
+/**
+ * Returns `segments` as they have to be appended: a gap that starts inside the last gap of its log is joined with that
+ * one. Returns an error if any other segment does not start at the end of its log (invariant D3).
+ */
+export function fitToLogs(
+  batch: Batch,
+  hash: TreeHash,
+  segments: readonly CheckedSegment[],
+): CheckedSegment[] | RangeError {
+  const sizes = new Map<string, number>();
+  const fitted: CheckedSegment[] = [];
+  for (const checked of segments) {
+    const { origin, firstSeq, head } = checked.segment;
+    const size = sizes.get(origin) ?? sizeOf(batch, origin);
+    const fit = firstSeq === size ? checked : joinedWithLast(batch, hash, checked, size);
+    if (fit === undefined)
+      return new RangeError(`Expected a segment of ${origin} that starts at ${size}, found ${firstSeq}.`);
+    fitted.push(fit);
+    sizes.set(origin, head.size);
+  }
+  return fitted;
+}
+
+function joinedWithLast(
+  batch: Batch,
+  hash: TreeHash,
+  checked: CheckedSegment,
+  size: number,
+): CheckedSegment | undefined {
+  const { segment } = checked;
+  const last = gapAt(batch, segment.origin, segment.firstSeq);
+  if (!isGap(segment) || last?.head.size !== size || segment.head.size <= size) return undefined;
+  const joined = joinGaps(hash, last, segment);
+  return joined && { ...checked, segment: joined, nodes: treeAfterGap(hash, joined).nodes };
 }

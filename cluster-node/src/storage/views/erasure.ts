@@ -4,14 +4,30 @@ import { originLength } from '@grapevine/shared/log/head.ts';
 import { isInternalTopic, resultsTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
-import { entryLength, leafOf, type Segment, type SegmentRecord } from '../../replication/wire/segment.ts';
+import {
+  entryLength,
+  isGap,
+  leafOf,
+  type Segment,
+  type SegmentRecord,
+  segmentFirstHlc,
+} from '../../replication/wire/segment.ts';
+import { isPruning, noteErasure } from '../pruning/erased-blocks.ts';
 import { noteArchived } from '../retention/archived-remains.ts';
 import { shortenSegment } from '../retention/loose-blocks.ts';
 import { encodeStoredSegment } from '../store/archived-segment.ts';
 import type { Batch } from '../store/batch.ts';
 import { damaged, unlessDamaged } from '../store/damage.ts';
 import type { Indexes } from '../store/indexes.ts';
-import { everything, postingKey, seqKey, seqOfKey, topicOfKey } from '../store/keys.ts';
+import {
+  everything,
+  type PostingPlace,
+  postingOfKey,
+  postingsBetween,
+  seqKey,
+  seqOfKey,
+  topicOfKey,
+} from '../store/keys.ts';
 import { entryIn, segmentAt, treeOf } from '../store/stored-log.ts';
 import { postedBytes, postedRecords } from './postings.ts';
 import { settleKey } from './projection.ts';
@@ -51,8 +67,8 @@ export function eraseEntries(
     requireSame(hash, record, leafHash, entry);
     records[seq - firstSeq] = { kind: 'erased', leafHash };
     const { topic, author, idempotencyKey } = entry;
-    // Other nodes need their records, and only results contain texts of users.
-    if (!isInternalTopic(topic) || topic === resultsTopic) noteArchived(batch, segment);
+    // Of the records of the nodes, only results contain texts of users. After pruning, nothing would find the others.
+    if (!isInternalTopic(topic) || topic === resultsTopic || isPruning(batch)) noteArchived(batch, segment);
     const bytes = entryLength(segment, seq);
     erased.push({ topic, bytes });
     const key = seqKey(origin, seq);
@@ -64,6 +80,7 @@ export function eraseEntries(
     removeFromState(batch, entry);
     if (idempotencyKey !== undefined) freed.push({ author, key: idempotencyKey });
   }
+  noteErasure(batch, origin, firstSeq);
   shortenSegment(batch, seqKey(origin, firstSeq), segment.bytes, encodeStoredSegment({ ...segment, records }));
   const place = postingPlaceOf(segment);
   for (const [topic, posting] of postings) {
@@ -81,29 +98,30 @@ export function eraseEntries(
  * takes both damage and retention.
  */
 export function forgetErased(batch: Batch, indexes: Indexes, segment: Segment): void {
-  const { origin, firstSeq } = segment;
-  const place = postingPlaceOf(segment);
+  const { origin, firstSeq, head } = segment;
   const tree = treeOf(batch, origin);
-  const isLost = (record: number): boolean => segment.records[record]?.kind === 'erased';
+  const isLost = (seq: number): boolean => entryLength(segment, seq) === 0;
   let lostAny = false;
   for (const [key] of [...batch.range('topics', everything)]) {
     const topic = topicOfKey(key);
-    const posted = batch.get('postings', postingKey(topic, place));
-    if (posted === undefined) continue;
-    const lost = new Posting();
-    lost.bytes = postedBytes(posted);
-    for (const record of postedRecords(posted)) {
-      if (isLost(record)) lost.add(record, tree.node(0, firstSeq + record), 0);
-      else lost.bytes -= entryLength(segment, firstSeq + record);
+    for (const [place, posted] of [...postingsWithin(batch, topic, segment)]) {
+      const lost = new Posting();
+      lost.bytes = postedBytes(posted);
+      for (const record of postedRecords(posted)) {
+        if (isLost(place.firstSeq + record)) lost.add(record, tree.node(0, place.firstSeq + record), 0);
+        else lost.bytes -= entryLength(segment, place.firstSeq + record);
+      }
+      if (lost.records.length === 0) continue;
+      removeFromPosting(batch, topic, place, lost);
+      const lostSeqs = new Set(lost.records.map((record) => place.firstSeq + record));
+      forgetInState(batch, topic, (message) => message.origin === origin && lostSeqs.has(message.seq));
+      lostAny = true;
     }
-    if (lost.records.length === 0) continue;
-    removeFromPosting(batch, topic, place, lost);
-    const lostSeqs = new Set(lost.records.map((record) => firstSeq + record));
-    forgetInState(batch, topic, (message) => message.origin === origin && lostSeqs.has(message.seq));
-    lostAny = true;
   }
-  for (const record of segment.records.keys())
-    if (isLost(record)) batch.delete('hidden', seqKey(origin, firstSeq + record));
+  const marks = batch.range('hidden', { from: seqKey(origin, firstSeq), to: seqKey(origin, head.size) });
+  for (const seq of Array.from(marks, ([key]) => seqOfKey(key))) {
+    if (isLost(seq)) batch.delete('hidden', seqKey(origin, seq));
+  }
   if (!lostAny) return;
   for (const [key] of [...batch.range('hidden', everything)]) {
     const [owner, seq] = [toHex(key.subarray(0, originLength)), seqOfKey(key)];
@@ -112,6 +130,18 @@ export function forgetErased(batch: Batch, indexes: Indexes, segment: Segment): 
       return holder === undefined ? undefined : entryIn(holder, seq);
     });
     if (hidden?.idempotencyKey !== undefined) settleKey(batch, indexes, hidden.author, hidden.idempotencyKey);
+  }
+}
+
+/** The postings of a topic for a segment, or for all segments that a gap replaces. */
+function* postingsWithin(batch: Batch, topic: string, segment: Segment): Generator<[PostingPlace, Uint8Array]> {
+  const { origin, firstSeq, head } = segment;
+  const previous =
+    isGap(segment) && firstSeq > 0 ? unlessDamaged(() => segmentAt(batch, origin, firstSeq - 1)) : undefined;
+  const fromHlc = isGap(segment) ? (previous?.head.hlc ?? 0n) : segmentFirstHlc(segment);
+  for (const [key, posted] of batch.range('postings', postingsBetween(topic, fromHlc, head.hlc, false))) {
+    const place = postingOfKey(key);
+    if (place.origin === origin && place.firstSeq >= firstSeq && place.firstSeq < head.size) yield [place, posted];
   }
 }
 

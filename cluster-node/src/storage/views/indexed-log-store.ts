@@ -9,18 +9,19 @@ import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { NodeReader } from '@grapevine/shared/merkle/tree-reader.ts';
 import { ClosedLogs } from '../../replication/closed-logs/closed-logs.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
-import { type Segment, segmentFirstSeq } from '../../replication/wire/segment.ts';
+import { isGap, type Segment, segmentFirstSeq } from '../../replication/wire/segment.ts';
 import { lacksBodies } from '../store/archived-segment.ts';
 import { Batch } from '../store/batch.ts';
 import { DataDamage } from '../store/damage.ts';
 import { readHeads, sizeOf } from '../store/head-record.ts';
 import { Indexes } from '../store/indexes.ts';
 import type { KeyValueReader, KeyValueStore } from '../store/key-value.ts';
+import { seqKey } from '../store/keys.ts';
 import type { CheckedSegment, LogStore, Maintenance } from '../store/log-store.ts';
 import { hasLaterViews, requireSchema } from '../store/schema.ts';
 import { decodeStoredSegment, segmentBytesFrom, treeOf } from '../store/stored-log.ts';
 import { WriteQueue } from '../store/write-queue.ts';
-import { appendSegment } from './append-segment.ts';
+import { appendSegment, fitToLogs } from './append-segment.ts';
 import { buildStates } from './build-states.ts';
 import { eraseAtOnce } from './erase-at-once.ts';
 import { ErasedVersions } from './erased-versions.ts';
@@ -97,13 +98,15 @@ export class IndexedLogStore implements LogStore {
   commit(segments: readonly CheckedSegment[]): Promise<void> {
     const bytes = segments.reduce((sum, { segment }) => sum + segment.bytes.length, 0);
     return this.#enqueue(bytes, (batch, { resolve, reject }) => {
-      const error = gapError(batch, segments);
-      if (error !== undefined) return () => reject(new RangeError(error));
-      for (const checked of segments) appendSegment(batch, this.#indexes, checked);
+      const fitted = fitToLogs(batch, this.#hash, segments);
+      if (fitted instanceof RangeError) return () => reject(fitted);
+      for (const checked of fitted) appendSegment(batch, this.#indexes, checked);
       const rewritten = this.#eraseAtOnce(batch, segments);
       return () => {
         for (const key of rewritten) this.#segments.forget(key);
-        for (const checked of segments) {
+        for (const checked of fitted) {
+          // It may have replaced a shorter gap.
+          if (isGap(checked.segment)) this.#segments.forget(seqKey(checked.segment.origin, checked.segment.firstSeq));
           this.erasures.committed(checked);
           this.erasedVersions.committed(checked);
           this.schemas.committed(checked);
@@ -218,19 +221,6 @@ export class IndexedLogStore implements LogStore {
     this.#writes.add(bytes, (batch) => project(batch, caller), caller.reject);
     return caller.promise;
   }
-}
-
-/** Returns an error text if `segments` leave a gap or overlap (invariant D3). */
-function gapError(batch: Batch, segments: readonly CheckedSegment[]): string | undefined {
-  const sizes = new Map<string, number>();
-  for (const { segment } of segments) {
-    const size = sizes.get(segment.origin) ?? sizeOf(batch, segment.origin);
-    if (segment.firstSeq !== size) {
-      return `Expected a segment of ${segment.origin} that starts at ${size}, found ${segment.firstSeq}.`;
-    }
-    sizes.set(segment.origin, segment.head.size);
-  }
-  return undefined;
 }
 
 function asError(thrown: unknown): Error {

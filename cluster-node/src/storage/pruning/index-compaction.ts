@@ -1,0 +1,63 @@
+/** Removes the records of pruned entries from the indexes of ids and of idempotency keys. */
+
+import { hashIn, locate } from '@grapevine/shared/merkle/tiles.ts';
+import type { Gap } from '../../replication/wire/segment.ts';
+import type { Batch } from '../store/batch.ts';
+import { type Indexes, indexNumbers, recentMessages } from '../store/indexes.ts';
+import type { KeyValueReader } from '../store/key-value.ts';
+import { ordinalKey, tileKey } from '../store/keys.ts';
+import type { Place } from '../store/place-record.ts';
+import { readManifest } from '../store/run-manifest.ts';
+import { recordsPerChunk } from '../store/run-search.ts';
+import { continueCompaction, isCompacting, startCompaction } from '../store/sorted-runs.ts';
+import { gapAt } from '../store/stored-log.ts';
+import { decodeNote, encodeNote, noteKey } from './notes.ts';
+
+/** Its value is the number of entries that were pruned since the last compaction began. */
+const deadKey = noteKey('dead');
+/** A compaction reads all records, so it waits until this part of them is of pruned entries. */
+const deadShare = 0.5;
+
+export function countDeadRecords(batch: Batch, entries: number): void {
+  batch.put('meta', deadKey, encodeNote(decodeNote(batch.get('meta', deadKey)) + entries));
+}
+
+/** Does some milliseconds of a compaction, if one is due. Returns whether it did. Throws `DataDamage`. */
+export function compactIndexes(batch: Batch, indexes: Indexes): boolean {
+  const unfinished = indexNumbers.find((index) => isCompacting(batch, index));
+  if (unfinished !== undefined) {
+    continueCompaction(batch, unfinished, recentMessages, isUnprunedIn(batch));
+    // The filters in memory follow the runs after each flush.
+    if (!isCompacting(batch, unfinished)) indexes.flush(batch);
+    return true;
+  }
+  if (!isDue(batch)) return false;
+  indexes.flush(batch);
+  for (const index of indexNumbers) startCompaction(batch, index);
+  batch.delete('meta', deadKey);
+  return true;
+}
+
+function isDue(reader: KeyValueReader): boolean {
+  const chunksOf = (index: number): number =>
+    readManifest(reader, index).runs.reduce((sum, { first, end }) => sum + end - first, 0);
+  const records = Math.max(...indexNumbers.map(chunksOf)) * recordsPerChunk;
+  return records > 0 && decodeNote(reader.get('meta', deadKey)) >= deadShare * records;
+}
+
+/** Returns a test for one snapshot of the data. Entries whose place cannot be read count as not pruned. */
+function isUnprunedIn(reader: KeyValueReader): (place: Place) => boolean {
+  const lastGaps = new Map<number, Gap>();
+  return ({ ordinal, seq }) => {
+    const last = lastGaps.get(ordinal);
+    if (last !== undefined && seq >= last.firstSeq && seq < last.head.size) return false;
+    const origin = last?.origin ?? reader.get('origins', ordinalKey(ordinal))?.toHex();
+    if (origin === undefined) return true;
+    // The leaf of a retained message is quicker to read than its segment.
+    const { tile, offset } = locate(0, seq);
+    if (hashIn(reader.get('tiles', tileKey(origin, 0, tile)), offset) !== undefined) return true;
+    const gap = gapAt(reader, origin, seq);
+    if (gap !== undefined) lastGaps.set(ordinal, gap);
+    return gap === undefined;
+  };
+}

@@ -1,0 +1,97 @@
+/**
+ * A log is *overtaken* if it ends inside a gap of the other members, for example after an old backup was restored. They
+ * no longer have the hashes with which it could continue. So this node prunes its own last entries, and can then accept
+ * their gap.
+ */
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { equalBytes } from '@grapevine/shared/log/bytes.ts';
+import { rootAt } from '@grapevine/shared/merkle/tree-reader.ts';
+import type { LogChecks } from '../../integrity/damage/read-segment.ts';
+import { requireSegment } from '../../integrity/forks/cut-log.ts';
+import { joinGaps, treeBeforeGap } from '../../replication/wire/gap.ts';
+import { type Gap, isAllErased, isGap, type Segment } from '../../replication/wire/segment.ts';
+import { sizeOf } from '../store/head-record.ts';
+import type { KeyValueReader } from '../store/key-value.ts';
+import type { LogStore } from '../store/log-store.ts';
+import type { Stretch } from '../store/quarantine.ts';
+import { entriesLeftIn, segmentAt, treeOf } from '../store/stored-log.ts';
+import type { Leftovers } from './leftovers.ts';
+import { RollCall, type RollCallParts } from './roll-call.ts';
+import { pruneSegments } from './stored-gaps.ts';
+
+export interface OvertakenParts extends RollCallParts {
+  readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
+  readonly checks: LogChecks;
+  readonly leftovers: Leftovers;
+}
+
+/** Bytes of segments that one transaction removes. Commits wait a few milliseconds meanwhile. */
+const stepBytes = 128 * 1024;
+
+/**
+ * Prunes the end of a log, from the start of a peer's verified gap on. Does nothing while any member can continue the
+ * log. Throws `UNAVAILABLE` if that would remove a message which only members with other rules have erased, or if the
+ * gap is of another branch.
+ */
+export async function pruneOvertakenEnd(parts: OvertakenParts, gap: Gap, stop: AbortSignal): Promise<void> {
+  const { store, checks, leftovers } = parts;
+  const { origin } = gap;
+  const size = sizeOf(store.flushed, origin);
+  const reports = await reportsOn(parts, origin, size);
+  const from = Math.max(gap.firstSeq, ...reports.map(({ prunedFrom }) => prunedFrom));
+  if (reports.length === 0 || from >= size) return;
+  requireSameBranch(parts, gap);
+  const isWitnessed = reports.some(({ hasSameRules }) => hasSameRules);
+  while (!stop.aborted && sizeOf(store.flushed, origin) === size) {
+    const segments = lastSegments(store.flushed, { origin, firstSeq: from, endSeq: size });
+    if (segments.length === 1 && isGap(segments[0])) return;
+    const left = segments.map((segment) => ({ origin, seqs: entriesLeftIn(segment).map(({ seq }) => seq) }));
+    if (!isWitnessed && left.some((leftover) => leftovers.keptAmong(leftover).length > 0)) {
+      throw stuck(origin, 'nodes with other rules have pruned messages that this one keeps. Give all the same rules');
+    }
+    await leftovers.remove(left);
+    await store.maintain((batch) => {
+      const erased = lastSegments(batch, { origin, firstSeq: segments[0]?.firstSeq ?? from, endSeq: size });
+      if (erased.every(isAllErased)) pruneSegments(batch, checks, erased);
+    });
+  }
+}
+
+/** From where on each member whose log is longer than `size` has pruned it. */
+async function reportsOn(parts: OvertakenParts, origin: string, size: number) {
+  const reports: { readonly prunedFrom: number; readonly hasSameRules: boolean }[] = [];
+  for (const { name, response } of await new RollCall(parts).take()) {
+    if (response === 'unreachable' || response === 'earlier-release') continue;
+    const holdings = await parts.peerNamed(name)?.holdings(origin, size);
+    if (holdings === undefined || holdings.endSeq <= size) continue;
+    reports.push({ prunedFrom: holdings.prunedFrom, hasSameRules: response === 'same-rules' });
+  }
+  return reports;
+}
+
+/** Throws unless the entries before the gap are this node's. It could not accept the gap otherwise. */
+function requireSameBranch({ store, checks: { hash } }: OvertakenParts, gap: Gap): void {
+  const own = segmentAt(store.flushed, gap.origin, gap.firstSeq);
+  const rootBefore = (): Uint8Array => rootAt(treeOf(store.flushed, gap.origin), hash, gap.firstSeq);
+  const isSame = isGap(own)
+    ? own.head.size >= gap.head.size || joinGaps(hash, own, gap) !== undefined
+    : own?.firstSeq === gap.firstSeq && equalBytes(rootBefore(), treeBeforeGap(hash, gap).root());
+  if (isSame) return;
+  throw stuck(gap.origin, 'it forked before a part that is pruned. Start this node with an empty data folder');
+}
+
+/** As many of the last segments of a stretch as one transaction takes. */
+function lastSegments(reader: KeyValueReader, { origin, firstSeq, endSeq }: Stretch): Segment[] {
+  const segments: Segment[] = [];
+  for (let [end, bytes] = [endSeq, 0]; end > firstSeq && bytes < stepBytes; ) {
+    const segment = requireSegment(reader, origin, end - 1);
+    segments.push(segment);
+    end = segment.firstSeq;
+    bytes += segment.bytes.length;
+  }
+  return segments.reverse();
+}
+
+function stuck(origin: string, reason: string): GrapevineError {
+  return new GrapevineError('UNAVAILABLE', `The log of origin ${origin} cannot continue: ${reason}.`);
+}

@@ -1,0 +1,95 @@
+import type { LogChecks } from '../../integrity/damage/read-segment.ts';
+import { isAllErased, isGap, type Segment } from '../../replication/wire/segment.ts';
+import { blockEntries } from '../archive/blocks.ts';
+import { hasNotes, usesArchive } from '../retention/archived-remains.ts';
+import type { Slice } from '../retention/slice.ts';
+import { unlessDamaged } from '../store/damage.ts';
+import type { KeyValueReader } from '../store/key-value.ts';
+import { seqKey, seqOfKey } from '../store/keys.ts';
+import { decodeStoredSegment, gapAt, segmentAt } from '../store/stored-log.ts';
+import type { CommonHistory } from './common-history.ts';
+import type { ErasedBlock } from './erased-blocks.ts';
+import { pruneSegments } from './stored-gaps.ts';
+
+/** What became of a block. */
+export interface PrunedBlock {
+  /** The number of entries that were pruned. */
+  readonly entries: number;
+  /** The entry at which the slice was full, or `later` if the rest has to wait for other nodes or the archive. */
+  readonly next: number | 'later' | 'done';
+}
+
+/**
+ * Replaces the segments of a block whose entries are all erased by gaps, and joins those with neighbouring gaps. Passes
+ * over damage; its repair queues the block again.
+ */
+export function pruneBlock(slice: Slice, checks: LogChecks, common: CommonHistory, block: ErasedBlock): PrunedBlock {
+  const { batch } = slice;
+  const { origin, start } = block;
+  // The node needs its segments to tell what it has to erase from the archive.
+  if (hasNotes(batch, { origin, seq: start })) return { entries: 0, next: 'later' };
+  const { erased, next } = erasedSegments(slice, common, block);
+  let entries = 0;
+  for (const neighbours of groupNeighbours(erased)) {
+    const prunable = usesArchive(batch) ? keepingObjectName(batch, block, neighbours) : neighbours;
+    const pruned = slice.unlessDamaged(() => pruneSegments(batch, checks, withGapsAround(batch, prunable)));
+    // The tree is damaged, and its repair leaves no note.
+    if (pruned === undefined) return { entries, next: 'later' };
+    entries += pruned;
+  }
+  return { entries, next };
+}
+
+/** Checking the signature of a new gap and changing its tiles takes as long as reading this many bytes. */
+const gapCost = 8 * 1024;
+
+function erasedSegments(
+  slice: Slice,
+  common: CommonHistory,
+  { origin, start, next }: ErasedBlock,
+): { readonly erased: readonly Segment[]; readonly next: PrunedBlock['next'] } {
+  const erased: Segment[] = [];
+  const range = { from: seqKey(origin, next), to: seqKey(origin, start + blockEntries) };
+  for (const [key, bytes] of slice.batch.range('segments', range)) {
+    const firstSeq = seqOfKey(key);
+    if (slice.isFull) return { erased, next: firstSeq };
+    slice.spend(bytes.length);
+    const segment = slice.unlessDamaged(() => decodeStoredSegment(origin, firstSeq, bytes));
+    if (segment === undefined || !isAllErased(segment)) continue;
+    if (!common.includes({ origin, seq: segment.head.size - 1 })) return { erased, next: 'later' };
+    if (erased.at(-1)?.head.size !== firstSeq) slice.spend(gapCost);
+    erased.push(segment);
+  }
+  return { erased, next: 'done' };
+}
+
+function groupNeighbours(segments: readonly Segment[]): Segment[][] {
+  const groups: Segment[][] = [];
+  for (const segment of segments) {
+    const group = groups.at(-1);
+    if (group?.at(-1)?.head.size === segment.firstSeq) group.push(segment);
+    else groups.push([segment]);
+  }
+  return groups;
+}
+
+function withGapsAround(reader: KeyValueReader, neighbours: readonly Segment[]): Segment[] {
+  const [first, last] = [neighbours[0], neighbours.at(-1)];
+  if (first === undefined || last === undefined) return [];
+  const before = first.firstSeq === 0 ? undefined : gapAt(reader, first.origin, first.firstSeq - 1);
+  return [before, ...neighbours, gapAt(reader, last.origin, last.head.size)].filter((one) => one !== undefined);
+}
+
+/** The object of a block is named after its last segment. So that one stays while the block has any other. */
+function keepingObjectName(
+  reader: KeyValueReader,
+  { origin, start }: ErasedBlock,
+  neighbours: readonly Segment[],
+): readonly Segment[] {
+  const last = neighbours.at(-1);
+  if (last === undefined || isGap(last) || last.head.size < start + blockEntries) return neighbours;
+  const from = withGapsAround(reader, neighbours)[0]?.firstSeq ?? start;
+  const previous = from <= start ? undefined : unlessDamaged(() => segmentAt(reader, origin, from - 1));
+  const isWholeBlock = from <= start || (previous !== undefined && previous.firstSeq < start);
+  return isWholeBlock ? neighbours : neighbours.slice(0, -1);
+}

@@ -1,0 +1,95 @@
+import { toHex } from '@grapevine/shared/log/bytes.ts';
+import { originLength } from '@grapevine/shared/log/head.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { LogChecks } from '../../integrity/damage/read-segment.ts';
+import { blockEntries, blockStart } from '../archive/blocks.ts';
+import { Slice } from '../retention/slice.ts';
+import type { DataDamage } from '../store/damage.ts';
+import { firstKey, lastKey, seqKey, seqOfKey } from '../store/keys.ts';
+import type { LogStore } from '../store/log-store.ts';
+import type { CommonHistory } from './common-history.ts';
+import { dequeue, firstErasedBlock, isQueued, noteErasure, requeue, setPruning } from './erased-blocks.ts';
+import { compactIndexes } from './index-compaction.ts';
+import { pruneBlock } from './prune-block.ts';
+
+export interface PrunerParts {
+  readonly afterMs: number;
+  readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
+  readonly common: CommonHistory;
+  readonly checks: LogChecks;
+  readonly clock: Pick<Clock, 'wallMs'>;
+  /** Called for segments that could not be read. */
+  readonly onDamage: (damage: DataDamage) => void;
+}
+
+/** Time until a block that has to wait is tried again, at most, in milliseconds. */
+const retryMs = 60_000;
+/** Moving a block in the queue takes as long as reading this many bytes. */
+const noteCost = 2 * 1024;
+
+/** Replaces entries that have been erased for long enough by gaps, in slices of one transaction each. */
+export class Pruner {
+  /** Since the start. */
+  prunedEntries = 0;
+  readonly #parts: PrunerParts;
+  /**
+   * Each start queues all blocks once, because entries may have been erased while pruning was off. This is the key of
+   * the segment at which that continues.
+   */
+  #unqueued: Uint8Array | undefined = firstKey;
+
+  constructor(parts: PrunerParts) {
+    this.#parts = parts;
+  }
+
+  /** Returns whether more is left to do immediately. Unless it `mayPrune`, it only keeps the queue in order. */
+  async slice(mayPrune: boolean): Promise<boolean> {
+    const { store, checks, onDamage } = this.#parts;
+    const { slice, unqueued, entries } = await store.maintain((batch, indexes) => {
+      const slice = new Slice(batch, indexes, checks.hash);
+      setPruning(batch, true);
+      const unqueued = this.#unqueued && queueBlocks(slice, this.#unqueued);
+      return { slice, unqueued, entries: this.#pruneDue(slice, mayPrune) };
+    });
+    this.#unqueued = unqueued;
+    this.prunedEntries += entries;
+    for (const damage of slice.damage) onDamage(damage);
+    return slice.isFull || (await store.maintain(compactIndexes));
+  }
+
+  #pruneDue(slice: Slice, mayPrune: boolean): number {
+    const { afterMs, checks, common, clock } = this.#parts;
+    const { batch } = slice;
+    const nowMs = Math.ceil(clock.wallMs());
+    const dueMs = nowMs - afterMs;
+    let pruned = 0;
+    for (let block = firstErasedBlock(batch); block !== undefined && !slice.isFull; block = firstErasedBlock(batch)) {
+      slice.spend(noteCost);
+      if (block.sinceMs === 0) {
+        requeue(batch, block, { sinceMs: nowMs });
+        continue;
+      }
+      if (block.sinceMs > dueMs || !mayPrune) break;
+      const { entries, next } = pruneBlock(slice, checks, common, block);
+      pruned += entries;
+      if (next === 'done') dequeue(batch, block);
+      else requeue(batch, block, next === 'later' ? { sinceMs: Math.min(nowMs, dueMs + retryMs) } : { next });
+    }
+    return pruned;
+  }
+}
+
+/** Queues the blocks that have segments, from the key `from` on. Returns where to continue, or undefined at the end. */
+function queueBlocks(slice: Slice, from: Uint8Array): Uint8Array | undefined {
+  const { batch } = slice;
+  let next = from;
+  while (!slice.isFull) {
+    const [pair] = batch.range('segments', { from: next, to: lastKey });
+    if (pair === undefined) return undefined;
+    const [origin, start] = [toHex(pair[0].subarray(0, originLength)), blockStart(seqOfKey(pair[0]))];
+    slice.spend(noteCost + pair[1].length);
+    if (!isQueued(batch, origin, start)) noteErasure(batch, origin, start);
+    next = seqKey(origin, start + blockEntries);
+  }
+  return next;
+}

@@ -1,0 +1,163 @@
+import { encodeToken, type Vector } from '@grapevine/shared/contracts/consistency-token.ts';
+import type { Holdings, PruningState } from '@grapevine/shared/contracts/pruning-api.ts';
+import { toHex } from '@grapevine/shared/log/bytes.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import { listForks } from '../../integrity/forks/fork-log.ts';
+import type { Replica } from '../../replication/core/replica.ts';
+import type { Gap } from '../../replication/wire/segment.ts';
+import type { CommonHistory } from './common-history.ts';
+import { isPruning, setPruning } from './erased-blocks.ts';
+import { holdingsFrom } from './holdings.ts';
+import { type LeftoverParts, Leftovers } from './leftovers.ts';
+import { forgetRecentlyMissed, isReconciled, oldestMissedMs } from './missed-entries.ts';
+import { type OvertakenParts, pruneOvertakenEnd } from './overtaken-log.ts';
+import { Pruner, type PrunerParts } from './pruner.ts';
+import { Reconciliation } from './reconciliation.ts';
+import { RollCall, type RollCallParts } from './roll-call.ts';
+import { Roster } from './roster.ts';
+
+export interface PruningParts
+  extends LeftoverParts,
+    Pick<RollCallParts, 'peerNamed' | 'views'>,
+    Pick<PrunerParts, 'onDamage'> {
+  /** Undefined if this node does not prune. It still accepts the gaps of others. */
+  readonly afterSeconds: number | undefined;
+  readonly forgetAfterMs: number;
+  readonly replica: Pick<Replica, 'members' | 'membership' | 'overtaken' | 'mayWrite'>;
+  readonly clock: Pick<Clock, 'wallMs' | 'monotonicMs'>;
+  /** Makes the node stop writing to its log, and take a new origin. */
+  readonly retire: (reason: string) => void;
+}
+
+/** A member because of which this node prunes less than it could. */
+export interface Obstacle {
+  readonly node: string;
+  readonly reason: 'behind' | 'unreachable' | 'earlier-release' | 'other-rules' | 'forked';
+}
+
+/** Limits of the time between two roll calls, in milliseconds. Each costs one request to every member. */
+const rollCallMs = { min: 500, max: 60_000 };
+
+/**
+ * Decides when a node may prune, and brings it back in line after others have pruned what it lacked. It has no timers:
+ * its user calls `prune` and `reconcile` again and again.
+ */
+export class Pruning implements CommonHistory {
+  /** Time between two calls of `prune` that find nothing to do, in milliseconds. */
+  readonly everyMs: number;
+  readonly #parts: PruningParts & OvertakenParts;
+  readonly #afterMs: number;
+  readonly #pruner: Pruner;
+  readonly #rollCall: RollCall;
+  #nextRollCallMs = Number.NEGATIVE_INFINITY;
+  #obstacles: readonly Obstacle[] = [];
+  /** What this node has in common with each member. Undefined while nothing may be pruned. */
+  #common: readonly Vector[] | undefined;
+  #reconciliation: Reconciliation | undefined;
+
+  constructor(parts: PruningParts) {
+    const { afterSeconds, replica, rules } = parts;
+    const listed = (): string[] =>
+      replica
+        .members()
+        .slice(1)
+        .map(({ name }) => name);
+    this.#parts = {
+      ...parts,
+      roster: new Roster({ ...parts, listed }),
+      leftovers: new Leftovers(parts),
+      rulesDigest: `${toHex(rules.digest())}/${afterSeconds ?? 'never'}`,
+    };
+    this.#afterMs = (afterSeconds ?? Number.POSITIVE_INFINITY) * 1_000;
+    this.everyMs = Math.max(rollCallMs.min, Math.min(rollCallMs.max, this.#afterMs / 10));
+    this.#pruner = new Pruner({ ...parts, afterMs: this.#afterMs, common: this });
+    this.#rollCall = new RollCall(this.#parts);
+  }
+
+  includes({ origin, seq }: { readonly origin: string; readonly seq: number }): boolean {
+    return this.#common?.every((vector) => seq < (vector.get(origin) ?? 0)) === true;
+  }
+
+  /** For other members. */
+  state(): PruningState {
+    const { views, rulesDigest } = this.#parts;
+    return { token: encodeToken(views.vector()), rules: rulesDigest, isReconciled: this.#isReconciled() };
+  }
+
+  /** For other members. Throws `DataDamage`. */
+  holdings(origin: string, from: number): Holdings {
+    return holdingsFrom(this.#parts.store.flushed, origin, from);
+  }
+
+  /** For operators. Undefined if this node does not prune. */
+  report() {
+    const { afterSeconds } = this.#parts;
+    const { prunedEntries } = this.#pruner;
+    return afterSeconds === undefined ? undefined : { afterSeconds, prunedEntries, heldUpBy: [...this.#obstacles] };
+  }
+
+  /** Runs one transaction. Returns whether more is left to do immediately. */
+  async prune(): Promise<boolean> {
+    const { afterSeconds, store, clock } = this.#parts;
+    if (afterSeconds === undefined) {
+      if (isPruning(store.flushed)) await store.maintain((batch) => setPruning(batch, false));
+      return false;
+    }
+    if (clock.monotonicMs() >= this.#nextRollCallMs) {
+      await this.#askMembers();
+      this.#nextRollCallMs = clock.monotonicMs() + this.everyMs / 2;
+    }
+    return this.#pruner.slice(this.#common !== undefined);
+  }
+
+  /** Lets overtaken logs continue, and removes what the entries that this node has missed would have removed. */
+  async reconcile(stop: AbortSignal): Promise<void> {
+    const { store, replica, afterSeconds } = this.#parts;
+    const failures: unknown[] = [];
+    for (const gap of [...replica.overtaken.values()]) {
+      // One log that is stuck must not hold up the others.
+      await this.#overcome(gap, stop).catch((error: unknown) => failures.push(error));
+    }
+    if (failures.length > 0) throw failures[0];
+    if (!this.#isReconciled()) {
+      this.#reconciliation ??= new Reconciliation(this.#parts);
+      if (await this.#reconciliation.continue(stop)) this.#reconciliation = undefined;
+    } else if (afterSeconds !== undefined && Number.isFinite(oldestMissedMs(store.flushed))) {
+      await store.maintain((batch) => forgetRecentlyMissed(batch, this.#horizonMs()));
+    }
+  }
+
+  async #overcome(gap: Gap, stop: AbortSignal): Promise<void> {
+    const { replica, retire } = this.#parts;
+    const isWriting = gap.origin === replica.membership.self.origin && replica.mayWrite;
+    if (isWriting) retire('other nodes have pruned later entries of its log');
+    else await pruneOvertakenEnd(this.#parts, gap, stop);
+  }
+
+  async #askMembers(): Promise<void> {
+    const { store, views, replica } = this.#parts;
+    const own = views.expand(views.vector());
+    const members = await this.#rollCall.take();
+    const forks = listForks(store.flushed).filter(({ endedMs }) => endedMs === null);
+    const blocking = members.flatMap((member): Obstacle | [] => {
+      const { name: node, response, isReconciled, common } = member;
+      if (response !== 'same-rules') return { node, reason: response };
+      if (forks.some(({ peer }) => peer === node)) return { node, reason: 'forked' };
+      return isReconciled && common !== undefined ? [] : { node, reason: 'behind' };
+    });
+    if (!this.#isReconciled() || !replica.mayWrite)
+      blocking.push({ node: replica.membership.self.name, reason: 'behind' });
+    this.#common = blocking.length > 0 ? undefined : [own, ...members.flatMap(({ common }) => common ?? [])];
+    const lagging = members.filter(({ isBehind }) => isBehind);
+    this.#obstacles = blocking.length > 0 ? blocking : lagging.map(({ name }) => ({ node: name, reason: 'behind' }));
+  }
+
+  #isReconciled(): boolean {
+    return isReconciled(this.#parts.store.flushed, this.#horizonMs());
+  }
+
+  /** No erasure or end of a key after this time is gone. They stay for the whole period; half allows for wrong clocks. */
+  #horizonMs(): number {
+    return Math.max(0, this.#parts.clock.wallMs() - this.#afterMs / 2);
+  }
+}

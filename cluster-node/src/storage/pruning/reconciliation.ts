@@ -1,0 +1,107 @@
+import type { Holdings } from '@grapevine/shared/contracts/pruning-api.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { isInternalTopic } from '@grapevine/shared/log/internal-topics.ts';
+import { readHeads } from '../store/head-record.ts';
+import type { LogStore } from '../store/log-store.ts';
+import { entriesLeftIn } from '../store/stored-log.ts';
+import { nextSegments } from './holdings.ts';
+import type { Leftover, Leftovers } from './leftovers.ts';
+import { beginComparison, endComparison } from './missed-entries.ts';
+import { RollCall, type RollCallParts, type Standing } from './roll-call.ts';
+
+export interface ReconciliationParts extends RollCallParts {
+  readonly store: Pick<LogStore, 'flushed' | 'maintain'>;
+  readonly leftovers: Leftovers;
+}
+
+/** Segments with leftovers that are collected before they are removed. Each takes about 100 bytes of memory. */
+const maxFound = 10_000;
+/** Segments that one transaction rewrites. Each can have 64 KiB, and commits wait meanwhile. */
+const segmentsPerStep = 16;
+/** Reconciled members that are asked. More than one, so that a single wrong one removes nothing. */
+const maxWitnesses = 3;
+
+/**
+ * One comparison of this node's messages with those of other members. A node needs it after it has missed entries that
+ * are gone everywhere: it would otherwise show messages for ever that those had erased, or whose keys they had ended.
+ *
+ * Only *witnesses* count: members that have the same rules, and everything that this node has. A message is a leftover
+ * if none of the reconciled witnesses has it. If there are none, as after a very long partition, all members must
+ * respond, and a message is a leftover if any witness has erased it.
+ */
+export class Reconciliation {
+  readonly #parts: ReconciliationParts;
+  #rollCall: RollCall;
+  /** What is left to compare. Undefined before the start. */
+  #rest: { readonly origin: string; next: number; readonly size: number }[] | undefined;
+  #found: Leftover[] = [];
+
+  constructor(parts: ReconciliationParts) {
+    this.#parts = parts;
+    this.#rollCall = new RollCall(parts);
+  }
+
+  /** Returns whether the comparison is complete. Otherwise call it again after a pause, also if it throws. */
+  async continue(stop: AbortSignal): Promise<boolean> {
+    const { store, leftovers } = this.#parts;
+    const witnesses = witnessesAmong(await this.#rollCall.take());
+    if (witnesses === undefined) return false;
+    while (this.#found.length > 0) {
+      stop.throwIfAborted();
+      await leftovers.remove(this.#found.slice(-segmentsPerStep));
+      this.#found.splice(-segmentsPerStep);
+    }
+    // A witness may have erased a message a moment ago. So leftovers are removed only after this node has caught up
+    // with the witnesses again, and has had time to erase such messages by itself.
+    this.#rollCall = new RollCall(this.#parts);
+    await this.#search(witnesses, stop);
+    if (this.#found.length > 0) return false;
+    await store.maintain(endComparison);
+    return true;
+  }
+
+  async #search(witnesses: readonly Standing[], stop: AbortSignal): Promise<void> {
+    this.#rest ??= await this.#parts.store.maintain((batch) => {
+      beginComparison(batch);
+      return readHeads(batch).map(({ head: { origin, size } }) => ({ origin, next: 0, size }));
+    });
+    for (const log of witnesses.length === 0 ? [] : this.#rest) {
+      while (log.next < log.size && this.#found.length < maxFound) {
+        stop.throwIfAborted();
+        log.next = (await this.#comparePart(witnesses, log.origin, log.next)) ?? log.size;
+      }
+    }
+  }
+
+  /** Returns where to continue, or undefined at the end of the shortest log. */
+  async #comparePart(witnesses: readonly Standing[], origin: string, from: number): Promise<number | undefined> {
+    const { store, leftovers, peerNamed } = this.#parts;
+    const reports: Holdings[] = [];
+    for (const { name } of witnesses) {
+      const peer = peerNamed(name);
+      if (peer === undefined) throw new GrapevineError('UNAVAILABLE', `Node ${name} cannot be reached.`);
+      reports.push(await peer.holdings(origin, from));
+    }
+    const segments = nextSegments(store.flushed, origin, from);
+    const end = Math.min(segments.at(-1)?.head.size ?? from, ...reports.map(({ endSeq }) => endSeq));
+    const held = reports.map((report) => new Set(report.held));
+    const fewestHolders = witnesses.some(({ isReconciled }) => isReconciled) ? 1 : witnesses.length;
+    const isGone = (seq: number): boolean =>
+      seq >= from && seq < end && held.filter((seqs) => seqs.has(seq)).length < fewestHolders;
+    for (const segment of segments) {
+      const gone = entriesLeftIn(segment).filter(
+        (entry) => isGone(entry.seq) && !isInternalTopic(entry.topic) && !leftovers.isPassing(entry, segment),
+      );
+      if (gone.length > 0) this.#found.push({ origin, seqs: gone.map(({ seq }) => seq) });
+    }
+    return end > from ? end : undefined;
+  }
+}
+
+/** Undefined if the comparison has to wait. None if this node is the only member. */
+function witnessesAmong(members: readonly Standing[]): readonly Standing[] | undefined {
+  const witnesses = members.filter(({ response, common }) => response === 'same-rules' && common !== undefined);
+  const reconciled = witnesses.filter(({ isReconciled }) => isReconciled);
+  if (reconciled.length > 0) return reconciled.slice(0, maxWitnesses);
+  return witnesses.length === members.length ? witnesses : undefined;
+}

@@ -1,0 +1,93 @@
+import { covers, decodeToken, type Vector } from '@grapevine/shared/contracts/consistency-token.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import type { Views } from '../views/views.ts';
+import type { PruningPeer } from './pruning-peer.ts';
+import type { Roster } from './roster.ts';
+
+export interface RollCallParts {
+  readonly roster: Pick<Roster, 'names'>;
+  /** Undefined if the member is not reachable. */
+  readonly peerNamed: (name: string) => PruningPeer | undefined;
+  readonly views: Pick<Views, 'vector' | 'expand'>;
+  /** This node's `PruningState.rules`. */
+  readonly rulesDigest: string;
+}
+
+/** How another member stands. */
+export interface Standing {
+  readonly name: string;
+  readonly response: 'same-rules' | 'other-rules' | 'earlier-release' | 'unreachable';
+  readonly isReconciled: boolean;
+  /** Entries that it has. This node has everything that the member had when it first reported them. */
+  readonly common: Vector | undefined;
+  /** Whether it lacks something that this node had at an earlier call. */
+  readonly isBehind: boolean;
+}
+
+/** Under load, two vectors are never equal. So this node waits for the member to reach `ours`, then reaches `theirs`. */
+interface Exchange {
+  ours: Vector;
+  theirs: Vector | undefined;
+  common: Vector | undefined;
+}
+
+/** Members that are asked at the same time. Each needs a connection. */
+const maxCalls = 16;
+
+/** Asks all members again and again what they have. */
+export class RollCall {
+  readonly #parts: RollCallParts;
+  #exchanges = new Map<string, Exchange>();
+
+  constructor(parts: RollCallParts) {
+    this.#parts = parts;
+  }
+
+  async take(): Promise<Standing[]> {
+    const names = await this.#parts.roster.names();
+    this.#exchanges = new Map([...this.#exchanges].filter(([name]) => names.includes(name)));
+    const standings: Standing[] = [];
+    for (let i = 0; i < names.length; i += maxCalls) {
+      standings.push(...(await Promise.all(names.slice(i, i + maxCalls).map((name) => this.#ask(name)))));
+    }
+    return standings;
+  }
+
+  async #ask(name: string): Promise<Standing> {
+    const { peerNamed, views, rulesDigest } = this.#parts;
+    const exchange = this.#exchanges.getOrInsert(name, { ours: this.#own(), theirs: undefined, common: undefined });
+    const unknown = { name, isReconciled: false, common: undefined, isBehind: false };
+    const peer = peerNamed(name);
+    if (peer === undefined) return { ...unknown, response: 'unreachable' };
+    try {
+      const state = await peer.pruningState();
+      if (state === undefined) return { ...unknown, response: 'earlier-release' };
+      const reported = views.expand(decodeToken(state.token));
+      const isBehind = !covers(reported, exchange.ours);
+      advance(exchange, this.#own(), reported, (vector) => views.expand(vector));
+      const response = state.rules === rulesDigest ? 'same-rules' : 'other-rules';
+      return { name, response, isReconciled: state.isReconciled, common: exchange.common, isBehind };
+    } catch (error) {
+      if (error instanceof GrapevineError) return { ...unknown, response: 'unreachable' };
+      throw error;
+    }
+  }
+
+  #own(): Vector {
+    const { views } = this.#parts;
+    return views.expand(views.vector());
+  }
+}
+
+function advance(exchange: Exchange, own: Vector, reported: Vector, expand: (vector: Vector) => Vector): void {
+  // It may name closed logs that this node has learnt of since.
+  exchange.theirs &&= expand(exchange.theirs);
+  // Logs become shorter when a backup is restored, or a fork is resolved.
+  if (exchange.common !== undefined && !covers(reported, exchange.common)) exchange.common = undefined;
+  if (exchange.theirs !== undefined && !covers(reported, exchange.theirs)) exchange.theirs = undefined;
+  if (!covers(own, exchange.ours)) Object.assign(exchange, { ours: own, theirs: undefined, common: undefined });
+  if (covers(reported, exchange.ours)) exchange.theirs ??= reported;
+  if (exchange.theirs !== undefined && covers(own, exchange.theirs)) {
+    Object.assign(exchange, { common: exchange.ours, ours: own, theirs: undefined });
+  }
+}

@@ -1,0 +1,46 @@
+/** Makes gaps from this node's own tree, and puts them in the place of segments. */
+
+import type { SignedHead } from '@grapevine/shared/log/head.ts';
+import type { LogChecks } from '../../integrity/damage/read-segment.ts';
+import { gapOf } from '../../replication/wire/gap.ts';
+import { type Gap, isGap, type Segment } from '../../replication/wire/segment.ts';
+import { forgetBlocksIn } from '../retention/loose-blocks.ts';
+import type { Batch } from '../store/batch.ts';
+import { damaged } from '../store/damage.ts';
+import type { KeyValueReader } from '../store/key-value.ts';
+import { seqKey } from '../store/keys.ts';
+import { gapsMark, mayHaveGaps } from '../store/schema.ts';
+import { treeOf } from '../store/stored-log.ts';
+import { pruneTiles } from '../store/tree-changes.ts';
+import { countDeadRecords } from './index-compaction.ts';
+
+/** The gap from `firstSeq` to `head`. Throws `DataDamage` unless the stored tree leads to a head with a valid signature. */
+export function provenGap(reader: KeyValueReader, checks: LogChecks, firstSeq: number, head: SignedHead): Gap {
+  const { origin, size } = head;
+  const gap = gapOf(checks.hash, treeOf(reader, origin), firstSeq, head);
+  if (gap !== undefined && checks.verifier.verify(head)) return gap;
+  throw damaged(`The stored tree of ${origin} does not lead to a signed head at ${size}.`, { origin, seq: size - 1 });
+}
+
+/** Replaces the segments that a gap covers. The tree must have its hashes, and the views none of its entries. */
+export function storeGap(batch: Batch, gap: Gap): void {
+  const { origin, firstSeq, head, bytes } = gap;
+  batch.deleteRange('segments', { from: seqKey(origin, firstSeq), to: seqKey(origin, head.size) });
+  batch.put('segments', seqKey(origin, firstSeq), bytes);
+  pruneTiles(batch, gap);
+  forgetBlocksIn(batch, gap);
+  if (!mayHaveGaps(batch)) batch.add(gapsMark);
+}
+
+/**
+ * Replaces neighbouring segments and gaps, whose entries are all erased, by one gap. Returns the number of entries
+ * that this has pruned. Throws `DataDamage` without any change.
+ */
+export function pruneSegments(batch: Batch, checks: LogChecks, segments: readonly Segment[]): number {
+  const [first, last] = [segments[0], segments.at(-1)];
+  if (first === undefined || last === undefined || (first === last && isGap(first))) return 0;
+  storeGap(batch, provenGap(batch, checks, first.firstSeq, last.head));
+  const entries = segments.reduce((sum, { records }) => sum + records.length, 0);
+  countDeadRecords(batch, entries);
+  return entries;
+}
