@@ -4,8 +4,8 @@ import type { ExpiringRecords } from '../storage/retention/record-eraser.ts';
 import { revocationIn } from '../storage/views/revocation-record.ts';
 
 /**
- * The revocations of sessions, which users write whenever they sign out. Those of operators are never erased: they are few, and a node whose clock
- * is wrong must not lose a ban for good.
+ * The revocations of sessions, which users write whenever they sign out. Those of operators are erased only with
+ * pruning: they are few, and a node whose clock is wrong must not lose a ban for good.
  */
 export const signOuts: ExpiringRecords = {
   name: 'sign-outs',

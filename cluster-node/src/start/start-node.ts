@@ -16,7 +16,7 @@ import { type NodeData, openData } from './open-data.ts';
 import { type NodeNetwork, openNetwork } from './open-network.ts';
 import { startReplication } from './start-replication.ts';
 import { startUpkeep } from './start-upkeep.ts';
-import { runTask, type Startup } from './startup.ts';
+import type { Startup } from './startup.ts';
 
 /** Time for pending requests after a stop signal, in milliseconds. It is shorter than the time for the whole stop. */
 const drainMs = 4_000;
@@ -86,7 +86,6 @@ function startQueues(
   node.events.on('logReplaced', (origin, adopted) => driver.logReplaced(origin, adopted));
   node.events.on('stepped', () => driver.review());
   opened.defer(() => driver.stop());
-  runTask(startup, queues.eraser);
   observeQueues(metrics, driver, queues.backlogs, depthLimits);
   return queues;
 }

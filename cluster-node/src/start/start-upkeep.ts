@@ -3,13 +3,10 @@ import type { ClusterNode } from '../cluster-node.ts';
 import type { OpenQueues } from '../queues/driver/open-queues.ts';
 import { LogCloser } from '../replication/closed-logs/log-closer.ts';
 import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
-import { signOuts } from '../revocations/sign-outs.ts';
 import { observeArchive } from '../storage/archive/archive-metrics.ts';
 import { Archiver } from '../storage/archive/archiver.ts';
 import { Eraser } from '../storage/retention/eraser.ts';
 import { Packer } from '../storage/retention/packer.ts';
-import { RecordEraser } from '../storage/retention/record-eraser.ts';
-import { ResultSweeper } from '../storage/retention/result-sweeper.ts';
 import { Retention } from '../storage/retention/retention.ts';
 import { observeRetention } from '../storage/retention/retention-metrics.ts';
 import { RetentionRules } from '../storage/retention/rules.ts';
@@ -17,6 +14,7 @@ import { noWork } from '../storage/retention/unfinished-work.ts';
 import { VersionEraser } from '../storage/retention/version-eraser.ts';
 import type { DataDamage } from '../storage/store/damage.ts';
 import type { NodeData } from './open-data.ts';
+import { startSweepers } from './start-sweepers.ts';
 import { runTask, type Startup } from './startup.ts';
 
 /** Starts the background tasks that check, erase, close, expire, pack and archive stored data. */
@@ -32,7 +30,7 @@ export function startUpkeep(startup: Startup, data: NodeData, node: ClusterNode,
   const common = { store: store.log, hash: nodeTreeHash, clock: systemClock, logger, onDamage };
   runTask(startup, new Eraser({ ...common, erasures: store.erasures, wipe: store.wipe }));
   runTask(startup, new VersionEraser(node, store.erasedVersions, logger));
-  runTask(startup, new RecordEraser({ ...common, records: signOuts }));
+  startSweepers(startup, data, node, queues, undefined);
   runTask(startup, new Packer({ ...common, pack: store.pack }));
   const { closedLogs } = store.log;
   runTask(
@@ -43,7 +41,6 @@ export function startUpkeep(startup: Startup, data: NodeData, node: ClusterNode,
   const retention = new Retention({ ...common, rules, work: queues?.checkedWork });
   runTask(startup, retention);
   observeRetention(metrics, retention);
-  if (rules.all.length > 0) runTask(startup, new ResultSweeper(common));
 
   if (data.archived === undefined) return;
   const { archive, reader, broken } = data.archived;

@@ -2,12 +2,11 @@ import type { NodeConfig } from '@grapevine/shared/config/schema.ts';
 import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import type { Logger } from 'pino';
 import type { ClusterNode } from '../../cluster-node.ts';
-import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { httpUrl } from '../../replication/membership-report.ts';
 import { type PeerAccess, PeerClient } from '../../replication/peers/peer-client.ts';
 import { hasLostVotes, votesRecovered } from '../../storage/data-folder/voter-state.ts';
 import type { NodeStore } from '../../storage/open-node-store.ts';
-import { RecordEraser } from '../../storage/retention/record-eraser.ts';
+import type { ExpiringRecords } from '../../storage/retention/record-eraser.ts';
 import type { UnfinishedWork } from '../../storage/retention/unfinished-work.ts';
 import { BacklogFigures } from './backlog-figures.ts';
 import { CheckedWork } from './checked-work.ts';
@@ -33,7 +32,7 @@ export interface OpenQueuesParts {
 export interface OpenQueues {
   readonly driver: QueueDriver;
   readonly service: QueueService;
-  readonly eraser: RecordEraser;
+  readonly records: ExpiringRecords;
   readonly backlogs: BacklogFigures;
   /** For the archive, from which bodies can be fetched again. */
   readonly work: UnfinishedWork;
@@ -59,6 +58,7 @@ export function openQueues({ settings, node, store, ...parts }: OpenQueuesParts)
   const { views } = store;
   const { closedLogs } = store.log;
   const recent = new RecentMessages((id) => store.erasures.has(id));
+  store.erasures.onForgotten = () => recent.clear();
   const driver = new QueueDriver({
     options: {
       name,
@@ -89,18 +89,10 @@ export function openQueues({ settings, node, store, ...parts }: OpenQueuesParts)
     random: systemRandom,
     logger: parts.logger,
   });
-  const eraser = new RecordEraser({
-    store: store.log,
-    hash: nodeTreeHash,
-    records: replacedRecords((record) => driver.hasStarted && driver.queues.known.isObsolete(record)),
-    clock: suspensionClock,
-    logger: parts.logger,
-    onDamage: (damage) => node.suspect(damage),
-  });
   const work = new Expiry(driver);
   return {
     driver,
-    eraser,
+    records: replacedRecords((record) => driver.hasStarted && driver.queues.known.isObsolete(record)),
     backlogs: new BacklogFigures({
       driver,
       origin: node.origin,

@@ -59,7 +59,7 @@ export class RecentMessages {
   /** A read from the disk has returned all messages of these topics. `next` is as in `GroupMessages`. */
   follow(topics: readonly string[], reached: Vector, next: Map<string, number>): void {
     this.#forget(topics);
-    if (this.#groups.size >= maxGroups) this.#clear();
+    if (this.#groups.size >= maxGroups) this.clear();
     const group = { topics, reached, next, unread: [], kept: new PlaceMap<CompleteEntry>() };
     this.#groups.set(topics, group);
     for (const topic of topics) {
@@ -106,7 +106,7 @@ export class RecentMessages {
         if (group.kept.size >= maxMessages || !isComplete(stored)) this.#forget(group.topics);
         else this.#keep(group, stored);
       }
-      if (this.#bytes > maxBytes) this.#clear();
+      if (this.#bytes > maxBytes) this.clear();
     }
   }
 
@@ -140,7 +140,8 @@ export class RecentMessages {
     }
   }
 
-  #clear(): void {
+  /** Drops all messages, so that groups read them from the disk. */
+  clear(): void {
     this.#groups.clear();
     this.#byTopic.clear();
     this.#buffers.clear();

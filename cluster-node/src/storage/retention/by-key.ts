@@ -14,7 +14,7 @@ import type { Slice } from './slice.ts';
  * states and returns the one to continue from, or undefined at the end.
  *
  * A message that ends its key stays like any other newest one. Otherwise a node that was away would return with an older message of the key, and
- * could not learn that the key has ended.
+ * could not learn that the key has ended. With pruning, `endedKeys` erases it when every member has it.
  */
 export function eraseReplaced(
   slice: Slice,

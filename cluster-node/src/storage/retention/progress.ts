@@ -9,17 +9,18 @@
  * ```
  *
  * A cut stays after its messages are gone. Messages before it that arrive late are erased too. Otherwise the remaining
- * messages of a topic would depend on the order of arrival.
+ * messages of a topic would depend on the order of arrival. With pruning, `oldCuts` deletes it when none can arrive.
  */
 import { ByteReader, ByteWriter, equalBytes, fromHex, toHex } from '@grapevine/shared/log/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
 import type { Batch } from '../store/batch.ts';
 import { readStored, unlessDamaged } from '../store/damage.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
-import { afterPrefix, everything, seqKey, seqOfKey, successor, topicKey } from '../store/keys.ts';
+import { afterPrefix, everything, seqKey, seqOfKey, successor, topicKey, topicOfKey } from '../store/keys.ts';
 import type { TopicPlace } from '../views/postings.ts';
 
 const rulesKey = Uint8Array.of(0);
+const cutPrefix = Uint8Array.of(2);
 const postponedPrefix = Uint8Array.of(3);
 
 /** Deletes all progress unless it belongs to the rules with this digest. */
@@ -92,6 +93,18 @@ export function writeCut(batch: Batch, topic: string, { hlc, origin, seq }: Topi
   batch.put('retention', cutKey(topic), writer.finish());
 }
 
+export function forgetCut(batch: Batch, topic: string): void {
+  batch.delete('retention', cutKey(topic));
+}
+
+/** The topics that have a cut, in the order of their names. */
+export function* topicsWithCuts(reader: KeyValueReader, after: string | undefined): Generator<string> {
+  const from = after === undefined ? cutPrefix : successor(cutKey(after));
+  for (const [key] of reader.range('retention', { from, to: afterPrefix(cutPrefix) })) {
+    yield topicOfKey(key.subarray(cutPrefix.length));
+  }
+}
+
 function ageKey(maxAgeSeconds: number, origin: string): Uint8Array {
   const writer = new ByteWriter(5 + originLength, 5 + originLength);
   writer.u8(1);
@@ -101,7 +114,7 @@ function ageKey(maxAgeSeconds: number, origin: string): Uint8Array {
 }
 
 function cutKey(topic: string): Uint8Array {
-  return Uint8Array.of(2, ...topicKey(topic));
+  return Uint8Array.of(...cutPrefix, ...topicKey(topic));
 }
 
 function postponedKey({ origin, firstSeq }: Postponed): Uint8Array {

@@ -4,8 +4,11 @@ import type { Segment } from '../../replication/wire/segment.ts';
 import { Batch } from '../store/batch.ts';
 import { DataDamage } from '../store/damage.ts';
 import type { Indexes } from '../store/indexes.ts';
+import { listQuarantined } from '../store/quarantine.ts';
+import { entryIn, segmentAt } from '../store/stored-log.ts';
 import { carriersOf } from '../views/duplicates.ts';
 import { type ErasedEntry, eraseEntries } from '../views/erasure.ts';
+import { locate } from '../views/locate.ts';
 import type { PostedMessage } from '../views/postings.ts';
 import { noWork, type UnfinishedMessage, type UnfinishedWork } from './unfinished-work.ts';
 
@@ -29,6 +32,9 @@ export class Slice {
   readonly unfinished: UnfinishedMessage[] = [];
   readonly #work: UnfinishedWork;
   #bytes = 0;
+  #hasQuarantine: boolean | undefined;
+  /** The last one that `entryAt` has read. Neighbouring records mostly name entries of the same segment. */
+  #segment: Segment | undefined;
 
   constructor(batch: Batch, indexes: Indexes, hash: TreeHash, work: UnfinishedWork = noWork) {
     this.batch = batch;
@@ -52,6 +58,29 @@ export class Slice {
     this.#bytes += Math.max(bytes, minBytes);
   }
 
+  /** Whether some segment waits for its repair. It may contain any message, and the views may not know which. */
+  get hasQuarantine(): boolean {
+    this.#hasQuarantine ??= listQuarantined(this.batch).some(({ repairedMs }) => repairedMs === undefined);
+    return this.#hasQuarantine;
+  }
+
+  /** What this node has of the message `id`. One that is pruned or has not arrived is unknown. Throws `DataDamage`. */
+  stateOf(id: string): 'stored' | 'erased' | 'unknown' {
+    this.spend(minBytes);
+    const place = locate(this.batch, this.#indexes, id);
+    if (place === undefined) return 'unknown';
+    return this.entryAt(place) === undefined ? 'erased' : 'stored';
+  }
+
+  /** Returns undefined if the entry is erased. Throws `DataDamage`. */
+  entryAt({ origin, seq }: Pick<PostedMessage, 'origin' | 'seq'>): LocalEntry | undefined {
+    if (this.#segment?.origin !== origin || seq < this.#segment.firstSeq || seq >= this.#segment.head.size) {
+      this.#segment = segmentAt(this.batch, origin, seq);
+      this.spend(this.#segment?.bytes.length ?? 0);
+    }
+    return this.#segment && entryIn(this.#segment, seq);
+  }
+
   /** The other messages with the author and idempotency key of `entry`, which are hidden as its duplicates. */
   *duplicatesOf(entry: LocalEntry): Generator<PostedMessage> {
     const { author, idempotencyKey } = entry;
@@ -70,6 +99,7 @@ export class Slice {
 
   /** Like `erase`, but throws `DataDamage`. */
   eraseOrThrow(segment: Segment, seqs: readonly number[]): void {
+    this.#segment = undefined;
     // Use a separate batch, because partial changes to a damaged segment must not be written.
     const own = new Batch(this.batch);
     this.erased.push(...eraseEntries(own, this.#indexes, this.#hash, segment, seqs));

@@ -51,6 +51,16 @@ export function endRecord(
   return { topic: erasuresTopic, author: requester, contentType: 'application/octet-stream', headers: {}, body };
 }
 
+/** Returns the repeated messages that a record ends; undefined if the entry is not such a record. */
+export function repetitionsIn({ topic, body }: LocalEntry): { group: string; ids: string[] } | undefined {
+  if (topic !== erasuresTopic || body?.[0] !== recordMark || body[1] !== kind) return undefined;
+  const reader = new ByteReader(body.subarray(2));
+  const group = reader.utf8(reader.u16());
+  const ids: string[] = [];
+  while (reader.remaining > 0) ids.push(toHex(reader.bytes(hashLength)));
+  return { group, ids };
+}
+
 /** The repeated messages whose replacements were erased. */
 export class EndedRepetitions {
   /** The id, followed by the group. */
@@ -61,10 +71,17 @@ export class EndedRepetitions {
   }
 
   /** Ignores entries that are not such records. */
-  add({ topic, body }: LocalEntry): void {
-    if (topic !== erasuresTopic || body?.[0] !== recordMark || body[1] !== kind) return;
-    const reader = new ByteReader(body.subarray(2));
-    const group = reader.utf8(reader.u16());
-    while (reader.remaining > 0) this.#ended.add(toHex(reader.bytes(hashLength)) + group);
+  add(entry: LocalEntry): void {
+    for (const name of namesIn(entry)) this.#ended.add(name);
   }
+
+  /** Undoes `add` for a record that was erased. */
+  forget(entry: LocalEntry): void {
+    for (const name of namesIn(entry)) this.#ended.delete(name);
+  }
+}
+
+function namesIn(entry: LocalEntry): string[] {
+  const ended = repetitionsIn(entry);
+  return ended?.ids.map((id) => id + ended.group) ?? [];
 }

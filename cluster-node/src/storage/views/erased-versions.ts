@@ -43,7 +43,8 @@ export function versionsRecord({ author, key, before }: Versions): EntryDraft {
   return { topic: erasuresTopic, author, contentType: 'application/octet-stream', headers: {}, body: writer.finish() };
 }
 
-function versionsIn({ topic, author, body }: LocalEntry): Versions | undefined {
+/** Returns undefined if the entry is not such a record. */
+export function versionsIn({ topic, author, body }: LocalEntry): Versions | undefined {
   if (topic !== erasuresTopic || body?.[0] !== recordMark || body[1] !== kind) return undefined;
   const reader = new ByteReader(body.subarray(2));
   const before = { hlc: reader.u64(), origin: toHex(reader.bytes(originLength)), seq: reader.u48() };
@@ -78,6 +79,15 @@ export class ErasedVersions {
     this.#places.set(name, before);
     if (before.hlc > this.#newestHlc) this.#newestHlc = before.hlc;
     this.#check(versions);
+  }
+
+  /** Undoes `add` for records that were erased, unless another one reaches further. */
+  forget(records: readonly LocalEntry[]): void {
+    for (const versions of records.flatMap((record) => versionsIn(record) ?? [])) {
+      const name = nameOf(versions);
+      const known = this.#places.get(name);
+      if (known !== undefined && compareMessages(known, versions.before) <= 0) this.#places.delete(name);
+    }
   }
 
   /** Notes a segment that was committed: it may contain records, and versions that were erased before they arrived. */

@@ -23,6 +23,7 @@ import { WriteQueue } from '../store/write-queue.ts';
 import { appendSegment } from './append-segment.ts';
 import { buildStates } from './build-states.ts';
 import { eraseAtOnce } from './erase-at-once.ts';
+import { erasedRecords } from './erased-records.ts';
 import { ErasedVersions } from './erased-versions.ts';
 import { LoggedRevocations } from './logged-revocations.ts';
 import { walkForward } from './postings.ts';
@@ -123,8 +124,10 @@ export class IndexedLogStore implements LogStore {
       try {
         const result = change(own, this.#indexes);
         const changes = own.changes();
+        const forgotten = erasedRecords(erasuresTopic, batch, own);
         for (const one of changes) batch.add(one);
         return () => {
+          for (const memory of [this.erasures, this.erasedVersions]) memory.forget(forgotten);
           for (const { table, key } of changes) if (table === 'segments') this.#segments.forget(key);
           // A repaired segment may contain records that could not be read before, and a log that was cut has lost some.
           if (changes.some(({ table }) => table === 'quarantine' || table === 'heads')) this.#loadRecords();

@@ -54,15 +54,21 @@ export interface DueErasure {
   readonly isNew: boolean;
 }
 
+interface Requester {
+  readonly name: string;
+  /** How many messages this principal was the first to erase. */
+  count: number;
+}
+
 /**
  * The messages whose erasure was requested. Reads leave them out as soon as the request is flushed. `Eraser` then removes their bodies,
  * also of those that arrive later, for example from a node that was away.
  */
 export class RequestedErasures {
-  /** The topics of the messages, by id. */
-  readonly #topics = new Map<string, string>();
-  /** How many of these messages each principal was the first to erase. */
-  readonly #countsByRequester = new Map<string, number>();
+  /** By the id of the message. */
+  readonly #requests = new Map<string, { topic: string; readonly requester: Requester }>();
+  /** By name. */
+  readonly #requesters = new Map<string, Requester>();
   /** Ids in requests that are being written. */
   readonly #unflushed = new Set<string>();
   /** Messages whose bodies may be in the store, by id. Each start and each repair adds all of them. */
@@ -70,27 +76,29 @@ export class RequestedErasures {
   readonly endedRepetitions = new EndedRepetitions();
   /** Called when a message became due. */
   onDue: () => void = () => {};
+  /** Called when requests were forgotten. Copies in memory that `has` has hidden so far have to be dropped then. */
+  onForgotten: () => void = () => {};
 
   get ids(): Iterable<string> {
-    return this.#topics.keys();
+    return this.#requests.keys();
   }
 
   get size(): number {
-    return this.#topics.size;
+    return this.#requests.size;
   }
 
   countOf(requester: string): number {
-    return this.#countsByRequester.get(requester) ?? 0;
+    return this.#requesters.get(requester)?.count ?? 0;
   }
 
   has(id: string): boolean {
     // Every message that is read is looked up here, and most clusters have never erased one.
-    return this.#topics.size > 0 && this.#topics.has(id);
+    return this.#requests.size > 0 && this.#requests.has(id);
   }
 
   /** Whether any erasure was requested, also in entries that are being written. */
   get any(): boolean {
-    return this.#topics.size + this.#unflushed.size > 0;
+    return this.#requests.size + this.#unflushed.size > 0;
   }
 
   /** Like `has`, but also true for requests that are being written. */
@@ -112,19 +120,36 @@ export class RequestedErasures {
 
   /** Returns the topic that the message was in; undefined if it is not known, or if nobody requested the erasure. */
   topicOf(id: string): string | undefined {
-    return this.#topics.get(id) || undefined;
+    return this.#requests.get(id)?.topic || undefined;
   }
 
   /** Adds the messages that `entry` erases, if it is an erasure record. `isNew` is false for records from before the start. */
   add(entry: LocalEntry, isNew: boolean): void {
     this.endedRepetitions.add(entry);
     for (const { id, topic } of erasedBy(entry)) {
-      const isFirst = !this.#topics.has(id);
-      if (isFirst) this.#countsByRequester.set(entry.author, this.countOf(entry.author) + 1);
-      if (isFirst || topic !== '') this.#topics.set(id, topic);
+      const known = this.#requests.get(id);
+      if (known === undefined) {
+        const requester = this.#requesters.getOrInsert(entry.author, { name: entry.author, count: 0 });
+        requester.count++;
+        this.#requests.set(id, { topic, requester });
+      } else if (topic !== '') known.topic = topic;
       this.#unflushed.delete(id);
       this.addDue({ id, isNew });
     }
+  }
+
+  /**
+   * Undoes `add` for records that were erased. Nothing is left of their messages, so other records that name the same
+   * ones do not matter.
+   */
+  forget(records: readonly LocalEntry[]): void {
+    for (const record of records) this.endedRepetitions.forget(record);
+    for (const { id } of records.flatMap(erasedBy)) {
+      const requester = this.#requests.get(id)?.requester;
+      this.#requests.delete(id);
+      if (requester !== undefined && --requester.count === 0) this.#requesters.delete(requester.name);
+    }
+    if (records.length > 0) this.onForgotten();
   }
 
   /** Notes a segment that was committed: it may contain erasure records, messages that were erased before they arrived, and their results. */
@@ -132,11 +157,11 @@ export class RequestedErasures {
     for (const [i, entry] of entries.entries()) {
       if (entry === undefined) continue;
       if (entry.topic === erasuresTopic) this.add(entry, true);
-      if (this.#topics.size === 0) continue;
+      if (this.#requests.size === 0) continue;
       const id = toHex(hashAt(leafHashes, i));
-      if (this.#topics.has(id)) this.addDue({ id, isNew: true });
+      if (this.#requests.has(id)) this.addDue({ id, isNew: true });
       const job = entry.topic === resultsTopic ? entry.key : undefined;
-      if (job !== undefined && this.#topics.has(job)) this.addDue({ id: job, isNew: false });
+      if (job !== undefined && this.#requests.has(job)) this.addDue({ id: job, isNew: false });
     }
   }
 

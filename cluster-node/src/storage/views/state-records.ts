@@ -60,6 +60,9 @@ export function olderKey(key: KeyOfTopic, place: TopicPlace): Uint8Array {
   return writer.finish();
 }
 
+/** The newest messages of all keys, by topic. */
+export const allNewest: KeyRange = { from: Uint8Array.of(newestKind), to: Uint8Array.of(newestKind + 1) };
+
 /** The newest messages of all keys of `topic`. */
 export function newestIn(topic: string): KeyRange {
   startKey(newestKind, topic);

@@ -1,0 +1,21 @@
+import { isObsolete } from '@grapevine/shared/contracts/revocation.ts';
+import { type GracePeriod, hasOutlived } from '../storage/retention/grace-period.ts';
+import type { ExpiringRecords } from '../storage/retention/record-eraser.ts';
+import { revocationIn } from '../storage/views/revocation-record.ts';
+import { signOuts } from './sign-outs.ts';
+
+/**
+ * What a node that prunes erases: sign-outs, and the revocations of operators that have been obsolete for the whole
+ * grace period. A clock that is wrong by less than that loses no ban.
+ */
+export function expiredRevocations(grace: GracePeriod): ExpiringRecords {
+  return {
+    ...signOuts,
+    name: 'revocations',
+    isObsolete: (entry, nowMs, slice) => {
+      if (signOuts.isObsolete(entry, nowMs, slice)) return true;
+      const revocation = revocationIn(entry);
+      return revocation !== undefined && isObsolete(revocation, nowMs - grace.ms) && hasOutlived(grace, entry, nowMs);
+    },
+  };
+}

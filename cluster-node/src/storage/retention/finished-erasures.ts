@@ -1,0 +1,46 @@
+import { erasuresTopic } from '@grapevine/shared/log/internal-topics.ts';
+import type { LocalEntry } from '../../replication/wire/archived-record.ts';
+import { repetitionsIn } from '../views/ended-repetitions.ts';
+import { type Versions, versionsIn } from '../views/erased-versions.ts';
+import { resultPlaces } from '../views/job-results.ts';
+import { erasedBy } from '../views/requested-erasures.ts';
+import { walkKey } from '../views/topic-state.ts';
+import { type GracePeriod, hasOutlived } from './grace-period.ts';
+import type { ExpiringRecords } from './record-eraser.ts';
+import type { Slice } from './slice.ts';
+
+/** Earlier messages of other authors that are read for one record, while commits wait. With more, the record stays. */
+const maxOthers = 100;
+
+/** The records of erasures that have nothing left to suppress, on this node or on the way to it. */
+export function finishedErasures(grace: GracePeriod): ExpiringRecords {
+  return {
+    name: 'records of erasures',
+    topic: erasuresTopic,
+    everyMs: 300_000,
+    minAgeMs: grace.ms,
+    isObsolete: (entry, nowMs, slice) =>
+      hasOutlived(grace, entry, nowMs) && !slice.hasQuarantine && isFinished(slice, entry),
+  };
+}
+
+/** False for the kinds of records that a later release may add. */
+function isFinished(slice: Slice, record: LocalEntry): boolean {
+  const isGone = (id: string): boolean => slice.stateOf(id) !== 'stored';
+  const versions = versionsIn(record);
+  if (versions !== undefined) return !mayHaveVersions(slice, versions);
+  const repetitions = repetitionsIn(record);
+  if (repetitions !== undefined) return repetitions.ids.every(isGone);
+  const messages = erasedBy(record);
+  return messages.length > 0 && messages.every(({ id }) => isGone(id) && !hasResults(slice, id));
+}
+
+function hasResults({ batch }: Slice, id: string): boolean {
+  const [newest] = resultPlaces(batch, id);
+  return newest !== undefined;
+}
+
+function mayHaveVersions(slice: Slice, { author, key, before }: Versions): boolean {
+  const earlier = walkKey(slice.batch, key, { forward: false, from: before });
+  return earlier.some((message, i) => i >= maxOthers || slice.entryAt(message)?.author === author);
+}
