@@ -17,7 +17,7 @@ import { type NodeNetwork, openNetwork } from './open-network.ts';
 import { startPruning } from './start-pruning.ts';
 import { startReplication } from './start-replication.ts';
 import { startUpkeep } from './start-upkeep.ts';
-import { runTask, type Startup } from './startup.ts';
+import type { Startup } from './startup.ts';
 
 /** Time for pending requests after a stop signal, in milliseconds. It is shorter than the time for the whole stop. */
 const drainMs = 4_000;
@@ -88,7 +88,6 @@ function startQueues(
   node.events.on('logReplaced', (origin, adopted) => driver.logReplaced(origin, adopted));
   node.events.on('stepped', () => driver.review());
   opened.defer(() => driver.stop());
-  runTask(startup, queues.eraser);
   observeQueues(metrics, driver, queues.backlogs, depthLimits);
   return queues;
 }
