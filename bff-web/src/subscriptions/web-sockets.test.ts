@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { Agent, get } from 'node:http';
 import { after, before, test } from 'node:test';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { type Client, createClient } from 'graphql-ws';
@@ -201,6 +203,21 @@ test('stopping closes all connections, and clients reconnect elsewhere', async (
   const code = closeCode(socket);
   await own.stop();
   assert.equal(await code, 1001);
+});
+
+test('a stopping server refuses a WebSocket on an idle connection, which would keep it from stopping', async () => {
+  const own = await startWeb(1);
+  const agent = new Agent({ keepAlive: true });
+  get(`${own.url}/healthz`, { agent }, (response) => response.resume());
+  await once(agent, 'free');
+  const stopped = own.stop();
+  const socket = new WebSocket(addressOf(own), 'graphql-transport-ws', { agent, headers: own.identity() });
+  try {
+    await assert.rejects(once(socket, 'open'), /Unexpected server response: 503/);
+  } finally {
+    socket.terminate();
+    await stopped;
+  }
 });
 
 /** A bare connection in the protocol, acknowledged. */

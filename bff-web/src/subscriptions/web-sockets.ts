@@ -27,6 +27,7 @@ export class WebSockets {
   readonly #server: WebSocketServer;
   readonly #sessions = new Map<WebSocket, SocketSession>();
   readonly #heartbeat = new Heartbeat();
+  #isClosed = false;
 
   constructor(options: WebSocketOptions) {
     this.#options = options;
@@ -44,6 +45,8 @@ export class WebSockets {
     server.on('upgrade', (request: IncomingMessage, connection: Socket, head: Buffer) => {
       connection.on('error', ignore);
       try {
+        // Gateways still use their idle connections. Nothing would close this WebSocket, and the stop would time out.
+        if (this.#isClosed) throw stopping();
         const caller = this.#verify(request);
         this.#server.handleUpgrade(request, connection, head, (socket) => this.#open(socket, connection, caller));
       } catch (error) {
@@ -58,8 +61,9 @@ export class WebSockets {
     return { sockets: this.#sessions.size, subscriptions };
   }
 
-  /** Closes all connections. Clients reconnect elsewhere and continue with their last tokens. */
+  /** Closes all connections and refuses new ones. Clients reconnect elsewhere and continue with their last tokens. */
   close(): void {
+    this.#isClosed = true;
     this.#heartbeat.stop();
     for (const socket of this.#sessions.keys()) {
       socket.close(goingAway, 'This server stops.');
@@ -82,6 +86,10 @@ export class WebSockets {
       this.#heartbeat.delete(socket);
     });
   }
+}
+
+function stopping(): GrapevineError {
+  return new GrapevineError('UNAVAILABLE', 'This service is stopping.', { retryAfterSeconds: 1 });
 }
 
 /** A connection closes by itself after an error; after invalid frames, with the right code. */
