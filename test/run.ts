@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { warnOfMissingPrograms } from './programs/missing-programs.ts';
 import { runWithCoverage } from './runner/coverage.ts';
+import { prepareReleases } from './runner/prepare-releases.ts';
 import { runStaticChecks } from './runner/static-checks.ts';
 import { runSuite } from './runner/suite.ts';
 import { allOf, findTestFiles, root } from './runner/test-files.ts';
@@ -42,6 +43,7 @@ async function run(words: readonly string[]): Promise<boolean> {
     console.log(`No test file of this suite has ${words.join(' or ')} in its path.`);
     return false;
   }
+  if (suite === 'long') prepareReleases(allOf(files));
   if (values.coverage) return runWithCoverage(allOf(files));
   return runSuite(files, suite === 'short' && words.length === 0 ? [runStaticChecks()] : []);
 }

@@ -17,6 +17,10 @@ import { NodeApi } from '../node-api.ts';
 const nodeCount = 3;
 /** Deadline for the start of a process on a busy machine, in milliseconds. The first one of a checkout builds its bundles. */
 const readyMs = 240_000;
+/** Lines of a process that a failure shows: enough for its whole stop, and few enough to read. */
+const shownLines = 60;
+
+type RunningProcess = ReturnType<typeof spawnGrapevine> & { readonly lastLines: readonly string[] };
 
 /** The processes of `grapevine up` without its supervisor, so that each can run the program of another checkout. */
 export class MixedCluster implements AsyncDisposable {
@@ -25,7 +29,7 @@ export class MixedCluster implements AsyncDisposable {
   /** What the processes have logged as an error, each line with the name of its process. */
   readonly errors: string[] = [];
   readonly #plans: readonly ProcessPlan[];
-  readonly #running = new Map<string, ReturnType<typeof spawnGrapevine>>();
+  readonly #running = new Map<string, RunningProcess>();
 
   private constructor(plan: ClusterPlan, signer: IdentitySigner) {
     this.gateway = plan.gateway;
@@ -49,25 +53,36 @@ export class MixedCluster implements AsyncDisposable {
     await this.stop(name);
     const command = plan.service === 'cluster-node' ? 'node' : plan.service;
     const { child, ended } = spawnGrapevine([command], plan.environment, checkout);
-    this.#running.set(name, { child, ended });
-    createInterface(child.stderr).on('line', (line) => this.errors.push(`${name}: ${line}`));
-    createInterface(child.stdout).on('line', (line) => {
-      if (/"level":"(error|fatal)"/.test(line)) this.errors.push(`${name}: ${line}`);
-    });
+    const lastLines: string[] = [];
+    this.#running.set(name, { child, ended, lastLines });
+    const record = (line: string, isError: boolean): void => {
+      if (lastLines.push(line) > shownLines) lastLines.shift();
+      if (isError) this.errors.push(`${name}: ${line}`);
+    };
+    createInterface(child.stderr).on('line', (line) => record(line, true));
+    createInterface(child.stdout).on('line', (line) => record(line, /"level":"(error|fatal)"/.test(line)));
     const isReady = async () => child.exitCode !== null || (await request(plan.readiness)).status === 200;
-    await until(`${name} is ready`, isReady, readyMs);
-    assert.equal(child.exitCode, null, this.errors.join('\n'));
+    await until(`${name} is ready`, isReady, readyMs).catch((cause: unknown) => {
+      throw new Error(withOutput(`${name} did not become ready`, lastLines), { cause });
+    });
+    assert.equal(child.exitCode, null, withOutput(`${name} did not start`, lastLines));
   }
 
   async stop(name: string): Promise<void> {
     const running = this.#running.get(name);
     if (running === undefined) return;
     running.child.kill('SIGTERM');
-    assert.equal(await running.ended, 0, `${name} did not stop gracefully`);
+    const ending = await running.ended;
+    this.#running.delete(name);
+    assert.equal(ending, 0, withOutput(`${name} did not stop gracefully`, running.lastLines));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     for (const { child } of this.#running.values()) child.kill('SIGKILL');
     await Promise.all([...this.#running.values()].map(({ ended }) => ended));
   }
+}
+
+function withOutput(problem: string, lines: readonly string[]): string {
+  return [`${problem}. Its last output:`, ...lines].join('\n');
 }

@@ -8,6 +8,7 @@ import { after, before, test } from 'node:test';
 import { setInterval as ticks } from 'node:timers/promises';
 import { connect, type Grapevine } from '@grapevine/client/connect.ts';
 import { scopes } from '@grapevine/shared/identity/scopes.ts';
+import { lastingPort } from '../../fixtures/lasting-port.ts';
 import { type Release, releasedCheckout } from '../../fixtures/released-checkout.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
@@ -50,6 +51,20 @@ export function testRollingUpgrade(release: Release, presenceErrors: readonly (s
   let target: Target;
   let libraries: { readonly old: Grapevine; readonly new: Grapevine };
   let application: Awaited<ReturnType<typeof startApplication>>;
+  let isOldWebStopping = false;
+
+  /**
+   * While it stops, the bff-web of releases up to 0.3.0 accepts a WebSocket on an idle connection of the gateway. It
+   * never closes that one, and exits with 1 at its deadline. So the application cannot open one during that time.
+   */
+  async function stopOldWeb(): Promise<void> {
+    isOldWebStopping = true;
+    try {
+      await cluster.stop('bff-web');
+    } finally {
+      isOldWebStopping = false;
+    }
+  }
 
   before(async () => {
     const { path: dataDir } = resources.use(await temporaryFolder());
@@ -69,12 +84,19 @@ export function testRollingUpgrade(release: Release, presenceErrors: readonly (s
     const releasedLibrary = await import(join(released, 'client/src/connect.ts'));
     libraries = { old: releasedLibrary.connect(options), new: connect(options) };
     for (const library of Object.values(libraries)) resources.defer(() => library.close());
-    application = await startApplication(releasedLibrary.connect(options));
+    const nowhere = `ws://127.0.0.1:${await lastingPort()}`;
+    class ApplicationSocket extends WebSocket {
+      constructor(url: string, protocols: string[]) {
+        super(isOldWebStopping ? nowhere : url, protocols);
+      }
+    }
+    application = await startApplication(releasedLibrary.connect({ ...options, WebSocket: ApplicationSocket }));
     resources.defer(application.close);
   });
 
   for (const [index, [name, age, processes]] of steps.entries()) {
     test(name, async (t) => {
+      if (age === 'new' && processes === bffs) await stopOldWeb();
       for (const process of processes) await cluster.run(process, age === 'new' ? root : released);
       await untilBffsRespond(target);
       const check = (what: string, use: (topic: string) => Promise<void>) =>
