@@ -7,6 +7,7 @@ const programs = [
   'cli/src/main',
   'cluster-node/src/main',
   'cluster-node/src/fsck-main',
+  'cluster-node/src/compact-main',
   'cluster-node/src/move-archive-main',
   'gateway/src/main',
   'bff-web/src/main',

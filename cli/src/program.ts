@@ -5,6 +5,7 @@ import { exitCodeOf } from './calls/gateway-errors.ts';
 import { CommandError } from './command-error.ts';
 import { addApiKey } from './commands/api-key.ts';
 import { addAudit } from './commands/audit/audit.ts';
+import { addCompact } from './commands/compact.ts';
 import { addCompare } from './commands/compare.ts';
 import { addCompletion } from './commands/completion.ts';
 import { addConfig } from './commands/config.ts';
@@ -103,6 +104,7 @@ Examples:
   addVerify(program, context, setExitCode);
   addAudit(program, context, setExitCode);
   addFsck(program, context, setExitCode);
+  addCompact(program, context);
   addRepair(program, context, setExitCode);
   addForget(program, context);
   addMoveArchive(program, context, setExitCode);

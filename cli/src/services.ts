@@ -36,6 +36,11 @@ export function checkerOf(root: string): string {
   return programOf(root, 'cluster-node/src/fsck-main');
 }
 
+/** The file that shrinks the database of a stopped node. */
+export function compactorOf(root: string): string {
+  return programOf(root, 'cluster-node/src/compact-main');
+}
+
 /** The file that copies an archive from NATS to S3. */
 export function archiveMoverOf(root: string): string {
   return programOf(root, 'cluster-node/src/move-archive-main');

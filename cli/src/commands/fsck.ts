@@ -1,5 +1,4 @@
 import { spawn } from 'node:child_process';
-import { readdir } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
@@ -9,11 +8,10 @@ import type { Command } from 'commander';
 import { z } from 'zod';
 import { dataDirOf, defaultDataDir } from '../calls/target.ts';
 import { CommandError } from '../command-error.ts';
-import { type Context, isAlive } from '../context.ts';
+import type { Context } from '../context.ts';
 import { exitCodes, type SetExitCode } from '../exit-codes.ts';
-import { readClusterFile } from '../files/cluster-file.ts';
+import { stoppedNodeFolders } from '../files/node-folders.ts';
 import { checkerOf } from '../services.ts';
-import { nodeNumbers } from '../supervisor/plan.ts';
 import { painter } from '../terminal/paint.ts';
 import { printableJson, printableLine } from '../terminal/printable.ts';
 
@@ -66,8 +64,7 @@ Examples:
     .action(async (folder: string | undefined, options: Options) => {
       const flags = [...(options.rebuild === true ? ['--rebuild'] : []), ...archiveFlags(context, options)];
       const dataDir = dataDirOf(context, folder === undefined ? {} : { dataDir: folder });
-      await requireStopped(dataDir, context);
-      for (const path of await nodeFolders(dataDir)) {
+      for (const path of await stoppedNodeFolders(dataDir, context, 'the check')) {
         const report = await check(context, path, flags);
         context.stdout.write(
           options.json === true ? `${printableJson({ folder: path, ...report })}\n` : describe(path, report, context),
@@ -86,28 +83,6 @@ function archiveFlags({ host }: Context, { archive, config }: Options): string[]
   throw new CommandError(
     'the configuration names no archive; set archive.s3 or archive.servers, or name the file with --config.',
   );
-}
-
-/** Running nodes change their data during a check, which would look like damage. */
-async function requireStopped(dataDir: string, { host }: Context): Promise<void> {
-  const { processes = [] } = (await readClusterFile(dataDir)) ?? {};
-  if (processes.some(({ pid }) => isAlive(host, pid))) {
-    throw new CommandError(
-      `a cluster runs from ${dataDir}; stop it first, since running nodes change their data during the check.`,
-    );
-  }
-}
-
-/**
- * Returns the node folders of a local cluster. A folder without any is returned itself, as the data folder of one node.
- */
-async function nodeFolders(dataDir: string): Promise<string[]> {
-  const names = await readdir(dataDir).catch((error: NodeJS.ErrnoException) => {
-    throw new CommandError(`cannot read ${dataDir} (${error.code}); name the data folder of a node or a cluster.`);
-  });
-  const numbers = nodeNumbers(names);
-  if (numbers.length === 0) return [dataDir];
-  return numbers.sort((a, b) => a - b).map((number) => `${dataDir}/node-${number}`);
 }
 
 /** Runs the check in a separate process, because reading a damaged store can crash the process that reads it. */

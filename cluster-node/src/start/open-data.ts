@@ -8,6 +8,7 @@ import { ArchiveReader } from '../storage/archive/archive-reader.ts';
 import { type Bodies, localBodies } from '../storage/archive/bodies.ts';
 import { BrokenObjects } from '../storage/archive/broken-objects.ts';
 import { openArchive } from '../storage/archive/open-archive.ts';
+import { finishCompaction } from '../storage/compaction/replace-database.ts';
 import { claimBootEpoch } from '../storage/data-folder/boot-epoch.ts';
 import { claimFolder } from '../storage/data-folder/folder-owner.ts';
 import type { DiskReserve } from '../storage/disk-reserve.ts';
@@ -45,6 +46,7 @@ export async function openData(startup: Startup): Promise<NodeData> {
   if (store.recovered.length > 0) logger.error({ origins: store.recovered }, 'rebuilt damaged trees or heads');
 
   const identity = await waitForRoom(async () => {
+    await finishCompaction(dataDir);
     await signLastCommit(store.log, dataDir, logger);
     retireCopiedOrigin(dataDir, logger);
     const origin = openOwnOrigin(dataDir, { heads: store.log.heads(), wallMs: systemClock.wallMs(), logger });

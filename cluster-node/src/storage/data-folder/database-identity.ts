@@ -6,11 +6,18 @@ import { readIfPresent } from '../store/durable-file.ts';
 import { dataFile } from '../store/lmdb-key-value.ts';
 
 /** Names the database file to which the origin in `origin.key` writes. */
-const fileName = 'origin-database';
+export function originDatabaseFile(dataDir: string): string {
+  return join(dataDir, 'origin-database');
+}
 
 /** Changes when the file is copied, but not when it is written, renamed, mounted elsewhere or given to another user. Inodes alone are reused. */
 export function databaseIdentity(dataDir: string): string {
-  const { ino, birthtimeNs } = statSync(dataFile(databaseFolder(dataDir)), { bigint: true });
+  return fileIdentity(dataFile(databaseFolder(dataDir)));
+}
+
+/** The identity that the database has once this file is renamed to it. */
+export function fileIdentity(path: string): string {
+  const { ino, birthtimeNs } = statSync(path, { bigint: true });
   return `${ino} ${birthtimeNs}\n`;
 }
 
@@ -22,12 +29,12 @@ export function isCopy(recorded: string | undefined, identity: string): boolean 
 /** Returns undefined if nothing was recorded. Throws `DATA_DIR_UNUSABLE`. */
 export function readOriginDatabase(dataDir: string): string | undefined {
   // The file is empty if a crash or a full disk came between creating and writing it.
-  return readIfPresent(join(dataDir, fileName)) || undefined;
+  return readIfPresent(originDatabaseFile(dataDir)) || undefined;
 }
 
 /** Throws `DATA_DIR_UNUSABLE` or `DISK_FULL`. */
 export function recordOriginDatabase(dataDir: string, identity: string): void {
-  const path = join(dataDir, fileName);
+  const path = originDatabaseFile(dataDir);
   try {
     writeFileSync(path, identity, { flush: true });
   } catch (error) {

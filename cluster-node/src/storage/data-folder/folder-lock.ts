@@ -16,7 +16,7 @@ const held = new Set<DatabaseSync>();
  * `DATA_DIR_IN_USE` if another process has the lock, and `DATA_DIR_UNUSABLE` if the file cannot be created.
  */
 export function lockFolder(folder: string): FolderLock {
-  const path = join(folder, 'lock');
+  const path = lockFile(folder);
   let database: DatabaseSync | undefined;
   try {
     database = new DatabaseSync(path, { timeout: 0 });
@@ -28,6 +28,10 @@ export function lockFolder(folder: string): FolderLock {
     const reason = `Another process uses the data folder ${folder}, or its file system cannot lock files.`;
     throw new GrapevineError('DATA_DIR_IN_USE', reason, { cause: error });
   }
+}
+
+export function lockFile(folder: string): string {
+  return join(folder, 'lock');
 }
 
 function hold(database: DatabaseSync): FolderLock {

@@ -5,14 +5,16 @@ import { readIfPresent } from '../store/durable-file.ts';
 import { databaseIdentity, isCopy } from './database-identity.ts';
 
 /** Names the database file with which this node votes. Anything else means that it may have forgotten what it voted on. */
-const fileName = 'queue-votes';
+export function votesFile(dataDir: string): string {
+  return join(dataDir, 'queue-votes');
+}
 
 /**
  * Returns whether the voter with this folder has to recover before it votes for owners of work queues. An empty folder may replace one
  * that was lost, and a copy may be an old backup. The file remembers this until `votesRecovered`, because the node may restart with a part of the data.
  */
 export function hasLostVotes(dataDir: string, isEmpty: boolean): boolean {
-  const recorded = readIfPresent(join(dataDir, fileName));
+  const recorded = readIfPresent(votesFile(dataDir));
   const identity = databaseIdentity(dataDir);
   // Without the file, the node has never voted.
   const isLost = isEmpty || isCopy(recorded, identity);
@@ -25,7 +27,7 @@ export function votesRecovered(dataDir: string): void {
 }
 
 function write(dataDir: string, text: string): void {
-  const path = join(dataDir, fileName);
+  const path = votesFile(dataDir);
   try {
     writeFileSync(path, text, { flush: true });
   } catch (error) {

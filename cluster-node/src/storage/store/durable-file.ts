@@ -17,7 +17,12 @@ export async function replaceDurably(path: string, content: Uint8Array): Promise
 export async function renameDurably(file: string, path: string): Promise<void> {
   await rename(file, path);
   // Flush the folder too. Otherwise a crash could undo the renaming.
-  await withFile(dirname(path), 'r', (folder) => folder.sync());
+  await flushPath(dirname(path));
+}
+
+/** Flushes the content of a file, or the names in a folder. */
+export function flushPath(path: string): Promise<void> {
+  return withFile(path, 'r', (file) => file.sync());
 }
 
 async function withFile(path: string, flags: string, use: (file: FileHandle) => Promise<void>): Promise<void> {

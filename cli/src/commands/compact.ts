@@ -1,0 +1,79 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { createInterface } from 'node:readline';
+import type { Readable } from 'node:stream';
+import { text } from 'node:stream/consumers';
+import { type CompactionResult, compactionLineSchema } from '@grapevine/shared/contracts/compaction.ts';
+import type { Command } from 'commander';
+import { dataDirOf, defaultDataDir } from '../calls/target.ts';
+import { CommandError } from '../command-error.ts';
+import type { Context } from '../context.ts';
+import { stoppedNodeFolders } from '../files/node-folders.ts';
+import { compactorOf } from '../services.ts';
+import { byteSize } from '../terminal/byte-size.ts';
+import { printableJson, printableLine } from '../terminal/printable.ts';
+
+export function addCompact(program: Command, context: Context): void {
+  program
+    .command('compact')
+    .description('Shrink the database files of stopped nodes, and return their unused space to the system.')
+    .argument(
+      '[folder]',
+      `data folder of one node or of a local cluster (default: $GRAPEVINE_DATA_DIR, else ${defaultDataDir})`,
+    )
+    .option('--json', 'print {"folder", "beforeBytes", "afterBytes"} for each node')
+    .addHelpText(
+      'after',
+      `
+Exit codes: 0 done · 1 a node runs, its disk has too little room, or its file is damaged
+It needs as much free disk space as the data uses, and can be stopped at any time. A node keeps its origin and its votes.
+Examples:
+  grapevine compact
+  grapevine compact /srv/grapevine/node-1`,
+    )
+    .action(async (named: string | undefined, { json }: { readonly json?: boolean }) => {
+      const dataDir = dataDirOf(context, named === undefined ? {} : { dataDir: named });
+      for (const folder of await stoppedNodeFolders(dataDir, context, 'the copy')) {
+        const result = await compact(folder, context);
+        context.stdout.write(`${json === true ? printableJson({ folder, ...result }) : describe(folder, result)}\n`);
+      }
+    });
+}
+
+async function compact(folder: string, context: Context): Promise<CompactionResult> {
+  const { root, host } = context;
+  const child = spawn(host.execPath, [compactorOf(root), folder], { stdio: ['ignore', 'pipe', 'pipe'], env: host.env });
+  const [result, errors] = await Promise.all([
+    readResult(child.stdout, context),
+    text(child.stderr),
+    once(child, 'close'),
+  ]);
+  if (result !== undefined) return result;
+  if (child.signalCode === null) throw new CommandError(`${folder}: ${errors.trim()}`);
+  throw new CommandError(
+    `${folder}: the compaction was ended by ${child.signalCode}, which loses no data; \`grapevine fsck\` shows whether the file is damaged.`,
+  );
+}
+
+/** Shows the progress on a terminal. */
+async function readResult(output: Readable, { stderr }: Context): Promise<CompactionResult | undefined> {
+  let result: CompactionResult | undefined;
+  let shownLength = 0;
+  const show = (words: string): void => {
+    if (stderr.columns !== undefined) stderr.write(`${words.padEnd(shownLength)}\r`);
+    shownLength = words.length;
+  };
+  for await (const json of createInterface({ input: output })) {
+    const line = compactionLineSchema.parse(JSON.parse(json));
+    if ('step' in line) show(`${line.step}: ${line.done} of ${line.records} records`);
+    else result = line;
+  }
+  show('');
+  return result;
+}
+
+function describe(folder: string, { beforeBytes, afterBytes }: CompactionResult): string {
+  const [before, after] = [beforeBytes, afterBytes].map(byteSize);
+  const outcome = afterBytes < beforeBytes ? `compacted from ${before} to ${after}` : `already compact at ${before}`;
+  return `${printableLine(folder)}: ${outcome}`;
+}
