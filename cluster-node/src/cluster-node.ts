@@ -10,6 +10,7 @@ import type {
   MembersResponse,
   RootResponse,
 } from '@grapevine/shared/contracts/node-api.ts';
+import type { DiskUsage, Pruning } from '@grapevine/shared/contracts/node-space.ts';
 import type { PublishRequest } from '@grapevine/shared/contracts/publish.ts';
 import type { RepairReport, RepairRequest } from '@grapevine/shared/contracts/repair.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
@@ -123,6 +124,10 @@ export class ClusterNode implements NodeFacade, Stoppable {
   readonly events = new EventEmitter<NodeEvents>();
   /** Set by the work queues, which are opened after the node. */
   admission: Admission | undefined;
+  /** The last measurement, for the node's status. */
+  diskUsage: DiskUsage | undefined;
+  /** Set if the node prunes. It must be cheap, because every list of members calls it. */
+  reportPruning: (() => Pruning) | undefined;
   readonly #parts: ClusterNodeParts;
   readonly #publisher: Publisher;
   /** The start on the monotonic clock. */
@@ -359,7 +364,7 @@ export class ClusterNode implements NodeFacade, Stoppable {
     return this.replica.hasJoined ? undefined : 'This node is asking its peers whether its log is complete.';
   }
 
-  #ownReport(): OwnReport {
+  #ownReport(): OwnReport & Pick<Member, 'disk' | 'pruning'> {
     const { quarantined, viewRecords: mendedViews } = this.integrity.scrubber.counts;
     const { open: forks } = this.integrity.forks.counts;
     const { clock } = this.#parts;
@@ -374,6 +379,8 @@ export class ClusterNode implements NodeFacade, Stoppable {
       forks,
       brokenObjects: this.bodies.brokenObjects(),
       trouble: this.unready() ?? null,
+      disk: this.diskUsage,
+      pruning: this.reportPruning?.(),
     };
   }
 

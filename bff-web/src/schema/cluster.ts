@@ -79,7 +79,7 @@ builder.queryField('cluster', (t) =>
 builder.subscriptionField('clusterChanged', (t) =>
   t.field({
     type: ClusterType,
-    description: `The current state of the cluster, and the new state after every change. Changes are checked every ${pollMs} ms.`,
+    description: `The current state of the cluster, and the new state after every change. Changes are checked every ${pollMs} ms; those of \`disk\` do not count.`,
     extensions: { ...rules },
     subscribe: (_root, _args, context) => changes(context),
     resolve: (snapshot) => snapshot,
@@ -96,7 +96,8 @@ async function* changes(context: GraphContext): AsyncGenerator<ClusterSnapshot> 
       if (signal?.aborted !== true) throw error;
     });
     if (report === undefined) return;
-    const now = JSON.stringify(report);
+    // Free space changes all the time, also in an idle cluster.
+    const now = JSON.stringify(report, (name, value: unknown) => (name === 'disk' ? undefined : value));
     if (now !== last) yield snapshot;
     last = now;
     await pause(pollMs, signal);

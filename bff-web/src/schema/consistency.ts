@@ -4,6 +4,7 @@ import { builder, type FieldRules } from './builder.ts';
 import { PairStateType } from './comparison.ts';
 import { ForkType } from './fork.ts';
 import { SignedHeadType } from './inclusion-proof.ts';
+import { DiskUsageType, PruningType } from './node-space.ts';
 
 /** Cost of a separate request to the node. */
 const headRules: FieldRules = { cost: 10 };
@@ -78,6 +79,16 @@ export const ClusterNodeType = builder.objectRef<NodeReport>('ClusterNode').impl
     brokenObjects: t.exposeStringList('brokenObjects', {
       nullable: true,
       description: 'Up to ten objects of the archive that the node has found missing, damaged or unreadable.',
+    }),
+    disk: t.expose('disk', {
+      type: DiskUsageType,
+      nullable: true,
+      description: 'Null if the node does not respond or does not report it.',
+    }),
+    pruning: t.expose('pruning', {
+      type: PruningType,
+      nullable: true,
+      description: 'Null if the node does not respond or does not prune.',
     }),
     mendedViews: t.exposeInt('mendedViews', {
       nullable: true,

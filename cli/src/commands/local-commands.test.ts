@@ -296,6 +296,7 @@ test('the help of every command has examples', async () => {
     'compare',
     'verify',
     'fsck',
+    'compact',
     'config',
     'completion',
   ]) {

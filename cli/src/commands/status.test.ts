@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { sampleSpace } from '@grapevine/test/fixtures/sample-space.ts';
 import { fakeGateway, runCommand, sendJson, sendProblem } from './command.fixture.ts';
 
 const root = '0123456789abcdef'.repeat(4);
@@ -77,6 +78,32 @@ test('broken objects of the archive are named with the way out', async () => {
   assert.equal(code, 0);
   assert.match(stdout, /:\n {2}ab\/0-1f \(found by node-1, node-2\)\n {2}ab\/256-2e \(found by node-1\)\nrestore them/);
   assert.match(stdout, /grapevine fsck --archive.*grapevine erase/);
+});
+
+test('warns of a filling disk and of what holds up pruning; --disk shows the figures', async () => {
+  const answer = report('equal', []);
+  Object.assign(answer.data.cluster.nodes[0], sampleSpace);
+  const { code, stdout } = await status(answer);
+  assert.equal(code, 0);
+  assert.equal(
+    stdout.split('\n\n').at(-1),
+    `node-1 will fill its disk in 3 days if it keeps growing at this rate
+node-2 runs an earlier release, which holds up pruning at node-1
+node-3 lacks messages, which holds up pruning at node-1
+`,
+  );
+  assert.equal(
+    (await status(answer, '--disk')).stdout,
+    `${stdout}
+node    full       room     growth/day  messages  proofs  indexes  other    reusable
+node-1  in 3 days  10.5 GB  3 GB        41.2 GB   2.5 GB  1 GB     53.2 kB  0 B
+node-2  -          -        -           -         -       -        -        -
+
+node-1 prunes after 7d (entries pruned: 5000000000)
+`,
+  );
+  const { nodes } = JSON.parse((await status(answer, '--json')).stdout);
+  assert.partialDeepStrictEqual(nodes, [sampleSpace, { disk: null, pruning: null }]);
 });
 
 test('works with a BFF that does not know broken objects yet', async () => {

@@ -1,6 +1,8 @@
 import type { CellList } from '@grapevine/shared/contracts/cells.ts';
 import { hashSchema, originSchema } from '@grapevine/shared/contracts/identifiers.ts';
 import { type CatchUp, catchUpSchema, memberStateSchema } from '@grapevine/shared/contracts/node-api.ts';
+import { nodeSpaceFields, nodeSpaceSchema } from '@grapevine/shared/contracts/node-space.ts';
+import { spaceWarnings } from '@grapevine/shared/contracts/space-words.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import type { Command } from 'commander';
 import { z } from 'zod';
@@ -12,10 +14,12 @@ import { exitCodes, type SetExitCode } from '../exit-codes.ts';
 import { type Painter, painter } from '../terminal/paint.ts';
 import { printableJson, printableLine } from '../terminal/printable.ts';
 import { table } from '../terminal/table.ts';
+import { describeDisks } from './status-disk.ts';
 import { type Snapshot, watch } from './status-watch.ts';
 
 interface StatusOptions extends TargetOptions {
   readonly json?: boolean;
+  readonly disk?: boolean;
   /** Seconds between two requests; true for the default. */
   readonly watch?: string | true;
 }
@@ -41,6 +45,8 @@ const statusSchema = z.object({
       trouble: z.string().nullable().default(null),
       version: z.string().nullable().default(null),
       commit: z.string().nullable().default(null),
+      disk: nodeSpaceSchema.shape.disk,
+      pruning: nodeSpaceSchema.shape.pruning,
     }),
   ),
   services: z
@@ -86,6 +92,7 @@ export function addStatus(program: Command, context: Context, setExitCode: SetEx
   const command = program
     .command('status')
     .description("Check whether all replicas agree. With cells: those of the token's cell.")
+    .option('--disk', 'also show what takes the space of each node, and when its disk is full')
     .option('--json', 'print {"verdict", "nodes", "pairs", "services"}, and with cells {"cell", "cells"}')
     .option('--watch [seconds]', `repeat every so many seconds (default: ${defaultWatchSeconds}) until Ctrl-C`)
     .addHelpText(
@@ -95,6 +102,7 @@ Exit codes: 0 replicas agree, or some are only behind · 1 forked · 2 a node is
 With --watch, a terminal shows the latest result. Otherwise a line is printed when the verdict changes, or with --json for every result.
 Examples:
   grapevine status
+  grapevine status --disk
   grapevine status --watch
   grapevine status --json | jq -r .verdict`,
     );
@@ -103,7 +111,7 @@ Examples:
     const client = await gatewayFor(context, options);
     const { stdout } = context;
     const takeSnapshot = async (): Promise<Snapshot> =>
-      snapshotOf(await fetchStatus(client), painter(stdout), stdout.columns);
+      snapshotOf(await fetchStatus(client), painter(stdout), stdout.columns, options);
     if (options.watch !== undefined) {
       setExitCode(await watch(takeSnapshot, watchSeconds(options.watch), options.json === true, context));
       return;
@@ -117,20 +125,20 @@ Examples:
 async function fetchStatus(client: GatewayClient): Promise<Status> {
   const fetchWith = (newerFields: string) =>
     client.graphql(z.object({ cluster: statusSchema }), queryWith(newerFields));
-  const { cluster } = await fetchWith('brokenObjects').catch((error: unknown) => {
-    // A BFF of release 0.3.0 rejects the field by its name.
+  const { cluster } = await fetchWith(`brokenObjects ${nodeSpaceFields}`).catch((error: unknown) => {
+    // A BFF of release 0.3.0 names the first field that it does not know.
     if (error instanceof Error && error.message.includes('brokenObjects')) return fetchWith('');
     throw error;
   });
   return { ...cluster, ...(await client.cells()) };
 }
 
-function snapshotOf(status: Status, paint: Painter, width: number | undefined): Snapshot {
+function snapshotOf(status: Status, paint: Painter, width: number | undefined, { disk }: StatusOptions): Snapshot {
   const { nodes, services, consistency, cell, cells } = status;
   const { verdict, pairs } = consistency;
   return {
     headline: headline(status, paint),
-    text: describe(status, paint, width),
+    text: [describe(status, paint, width), ...(disk === true ? [describeDisks(nodes, width)] : [])].join('\n\n'),
     json: printableJson({ verdict, nodes, pairs, services, cell, cells }),
     exitCode: exitCodeByVerdict[verdict],
   };
@@ -152,7 +160,7 @@ function describe(status: Status, paint: Painter, width: number | undefined): st
     root?.slice(0, shownRootDigits) ?? '-',
   ]);
   const catchUps = nodes.flatMap(({ name, catchUp }) => (catchUp === null ? [] : describeCatchUp(name, catchUp)));
-  const troubles = nodes.flatMap(describeTrouble);
+  const troubles = [...nodes.flatMap(describeTrouble), ...spaceWarnings(nodes).map(printableLine)];
   const damaged = [...nodes.flatMap(describeDamage), ...describeBrokenObjects(nodes)];
   const services = status.services.flatMap(describeService);
   const versions = describeVersions(status);

@@ -9,3 +9,10 @@ export function parseDuration(text: string): number {
   if (seconds > 0) return seconds;
   throw new InvalidArgumentError('Expected a duration such as 90s, 45m, 12h or 30d.');
 }
+
+/** Returns seconds in the largest unit that they fill evenly, such as `90s` or `7d`. */
+export function formatDuration(seconds: number): string {
+  const fitting = Object.entries(secondsPerUnit).findLast(([, size]) => seconds >= size && seconds % size === 0);
+  const [unit, size] = fitting ?? ['s', 1];
+  return `${seconds / size}${unit}`;
+}

@@ -17,6 +17,7 @@ import { type NodeNetwork, openNetwork } from './open-network.ts';
 import { startReplication } from './start-replication.ts';
 import { startUpkeep } from './start-upkeep.ts';
 import { runTask, type Startup } from './startup.ts';
+import { watchUsage } from './watch-usage.ts';
 
 /** Time for pending requests after a stop signal, in milliseconds. It is shorter than the time for the whole stop. */
 const drainMs = 4_000;
@@ -39,6 +40,7 @@ export async function startNode(config: Config, logger: Logger): Promise<Started
   const ended = endWhenRetired(startup, node);
   const queues = startQueues(startup, data, network, node);
   startUpkeep(startup, data, node, queues);
+  watchUsage(startup, data, node);
   const httpPort = await serveApi(startup, network, { service: node, queues: queues?.service, tracing });
   opened.defer(() => queues?.driver.handOver());
   const running = opened.move();

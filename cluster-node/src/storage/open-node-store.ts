@@ -9,7 +9,7 @@ import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
 import { lockFolder } from './data-folder/folder-lock.ts';
 import { isSystemError, unusable } from './store/disk-trouble.ts';
 import { JournaledKeyValue } from './store/journaled-key-value.ts';
-import { LmdbKeyValue } from './store/lmdb-key-value.ts';
+import { type DatabaseSizes, LmdbKeyValue } from './store/lmdb-key-value.ts';
 import type { LogStore } from './store/log-store.ts';
 import { checkSchema } from './store/schema.ts';
 import { type StoreObserver, silentObserver } from './store/store-observer.ts';
@@ -35,6 +35,8 @@ export interface NodeStore {
   readonly usedBytes: () => number;
   /** See `LmdbKeyValue.reusableBytes`. */
   readonly reusableBytes: () => number;
+  /** See `LmdbKeyValue.sizes`. */
+  readonly sizes: () => DatabaseSizes;
   /** See `JournaledKeyValue.wipe`. */
   readonly wipe: JournaledKeyValue['wipe'];
   /** See `JournaledKeyValue.pack`. */
@@ -80,6 +82,7 @@ export async function openNodeStore(dataDir: string, observer: StoreObserver = s
       erasedVersions: store.erasedVersions,
       usedBytes: () => database.usedBytes,
       reusableBytes: () => database.reusableBytes,
+      sizes: () => database.sizes(),
       // A crash of release 0.2.0 may have left a copy of a text there.
       wipe: (places, stop) => data.wipe([...places, unsignedPlace], stop),
       pack: (table, range) => data.pack(table, range),

@@ -1,5 +1,6 @@
 import { limits } from '../contracts/limits.ts';
 import type { CatchUp, Comparison, HeadsResponse, Member, MemberState } from '../contracts/node-api.ts';
+import type { DiskUsage, Pruning } from '../contracts/node-space.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
 import { compareHeads, type RootAt } from '../log/compare-heads.ts';
 import type { Caller } from './caller.ts';
@@ -46,6 +47,10 @@ export interface NodeReport {
   readonly brokenObjects: readonly string[] | null;
   /** Why the node rejects publishes or cannot be reached; `null` if neither is the case or the reason is unknown. */
   readonly trouble: string | null;
+  /** `null` if the node did not respond or does not report it. */
+  readonly disk: DiskUsage | null;
+  /** `null` if the node did not respond or does not prune. */
+  readonly pruning: Pruning | null;
 }
 
 export interface PairReport {
@@ -172,6 +177,8 @@ function nodeReport(
     forks: own?.forks ?? null,
     brokenObjects: own?.brokenObjects ?? null,
     trouble: unreachable ?? own?.trouble ?? null,
+    disk: own?.disk ?? null,
+    pruning: own?.pruning ?? null,
   };
 }
 

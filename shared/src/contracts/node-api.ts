@@ -7,6 +7,7 @@ import { expected } from './expected.ts';
 import { hashSchema, hlcSchema, originSchema, sizeSchema, tokenSchema } from './identifiers.ts';
 import { limits } from './limits.ts';
 import { messageSchema } from './message.ts';
+import { diskUsageSchema, pruningSchema } from './node-space.ts';
 import { publishRequestSchema } from './publish.ts';
 
 export const eraseRequestSchema = z.strictObject({
@@ -224,6 +225,10 @@ const memberSchema = z.object({
   trouble: z.string().nullable().optional(),
   /** Open forks between the node's logs and those of other nodes. */
   forks: z.int().min(0).optional(),
+  /** Absent up to release 0.3.0, and while the database cannot be read. */
+  disk: diskUsageSchema.optional(),
+  /** Absent if the node does not prune. */
+  pruning: pruningSchema.optional(),
 });
 export type Member = z.infer<typeof memberSchema>;
 

@@ -8,6 +8,7 @@ import { ClusterCharts } from '../parts/charts/cluster-charts.tsx';
 import { GatewayCharts } from '../parts/charts/gateway-charts.tsx';
 import { TrafficCharts } from '../parts/charts/traffic-charts.tsx';
 import { Breakers } from '../parts/cluster/breakers.tsx';
+import { DiskSpace } from '../parts/cluster/disk-space.tsx';
 import { Matrix } from '../parts/cluster/matrix.tsx';
 import { NodeTable } from '../parts/cluster/node-table.tsx';
 import { ServiceTable } from '../parts/cluster/service-table.tsx';
@@ -47,6 +48,7 @@ export function OverviewPage({ news, figures, services }: OverviewPageProps) {
         )}
       </div>
       {(may('cluster:inspect') || may('queues:work')) && <QueueSummary />}
+      <DiskSpace />
       <section class="card" aria-labelledby="traffic-title">
         <h2 id="traffic-title">Messages and jobs, last 15 minutes</h2>
         <TrafficCharts figures={figures} />

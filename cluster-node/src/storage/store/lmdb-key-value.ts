@@ -24,6 +24,13 @@ interface OpenOptions {
   readonly readOnly: boolean;
 }
 
+export interface DatabaseSizes {
+  readonly usedBytes: number;
+  readonly reusableBytes: number;
+  /** Bytes of each table's pages. The rest of `usedBytes` are LMDB's own records. */
+  readonly byTable: ReadonlyMap<Table, number>;
+}
+
 const binary = { encoding: 'binary', keyEncoding: 'binary' } as const;
 
 /** One LMDB environment (`data.mdb` and `lock.mdb`) in an existing folder, with one database per table. */
@@ -96,6 +103,14 @@ export class LmdbKeyValue implements Database {
     if (this.#env === undefined) return 0;
     const { free, bytes } = countPages(this.#databases.values(), 0);
     return free * bytes;
+  }
+
+  /** Reads only LMDB's counters, so it takes the same time for any amount of data. Throws while it is closed. */
+  sizes(): DatabaseSizes {
+    const { all, free, bytes } = countPages(this.#databases.values(), 0);
+    const bytesOf = (table: Table): number => bytes * pagesOf(treeSchema.parse(this.#database(table).getStats()));
+    const byTable = new Map(tables.map((table) => [table, bytesOf(table)]));
+    return { usedBytes: (all - free) * bytes, reusableBytes: free * bytes, byTable };
   }
 
   async reopen(): Promise<void> {
@@ -276,14 +291,15 @@ const statsSchema = treeSchema.extend({
 /** The file starts with two pages that point to the trees. */
 const metaPages = 2;
 
+function pagesOf(tree: z.infer<typeof treeSchema>): number {
+  return tree.treeBranchPageCount + tree.treeLeafPageCount + tree.overflowPages;
+}
+
 function countPages(databases: Iterable<BinaryDatabase>, fileBytes: number): PageCounts {
   const stats = Array.from(databases, (database) => statsSchema.parse(database.getStats()));
   const [first] = stats;
   if (first === undefined) throw closed();
-  const used = [...stats, first.root, first.free].reduce(
-    (sum, tree) => sum + tree.treeBranchPageCount + tree.treeLeafPageCount + tree.overflowPages,
-    metaPages,
-  );
+  const used = [...stats, first.root, first.free].reduce((sum, tree) => sum + pagesOf(tree), metaPages);
   const all = first.lastPageNumber + 1;
   return { all, free: all - used, onDisk: Math.floor(fileBytes / first.pageSize), bytes: first.pageSize };
 }

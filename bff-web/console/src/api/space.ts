@@ -1,0 +1,6 @@
+import { nodeSpaceFields, nodeSpaceSchema } from '@grapevine/shared/contracts/node-space.ts';
+import { z } from 'zod';
+
+export const spaceQuery = `query Space { cluster { nodes { name ${nodeSpaceFields} } } }`;
+
+export const spaceSchema = z.object({ cluster: z.object({ nodes: z.array(nodeSpaceSchema) }) });

@@ -1,0 +1,52 @@
+import type { DiskUsage, NodeSpace } from '@grapevine/shared/contracts/node-space.ts';
+import { spaceWarnings, whenFull } from '@grapevine/shared/contracts/space-words.ts';
+import { spaceQuery, spaceSchema } from '../../api/space.ts';
+import { usePolledQuery } from '../../api/use-query.ts';
+import { bytes, count, duration, orDash, printable } from '../../format.ts';
+import { type Column, DataTable } from '../data-table.tsx';
+import { Problem } from '../problem.tsx';
+
+/** What takes the space of each node, when its disk is full, and what holds up pruning. */
+export function DiskSpace() {
+  const { data, problem } = usePolledQuery(spaceSchema, spaceQuery);
+  const nodes = data?.cluster.nodes ?? [];
+  return (
+    <section class="card" aria-labelledby="space-title">
+      <h2 id="space-title">Disk space</h2>
+      <Problem problem={problem} />
+      <DataTable caption="Disk space" columns={columns} rows={nodes} keyOf={({ name }) => name} />
+      {spaceWarnings(nodes).map((warning) => (
+        <p key={warning} class="trouble">
+          {printable(warning)}.
+        </p>
+      ))}
+      <p class="note">
+        Reusable space is free inside the database’s file, and counts as room. <code>grapevine compact</code> returns it
+        to the system.
+      </p>
+    </section>
+  );
+}
+
+const columns: readonly Column<NodeSpace>[] = [
+  { name: 'Node', cell: ({ name }) => name },
+  { name: 'Full', cell: ({ disk }) => orDash(disk, whenFull) },
+  sizeColumn('Room', 'roomBytes'),
+  sizeColumn('Growth a day', 'growthBytesPerDay'),
+  sizeColumn('Messages', 'messagesBytes'),
+  sizeColumn('Proofs', 'proofsBytes'),
+  sizeColumn('Indexes', 'indexesBytes'),
+  sizeColumn('Other', 'otherBytes'),
+  sizeColumn('Reusable', 'reusableBytes'),
+  { name: 'Pruning', cell: describePruning },
+];
+
+function sizeColumn(name: string, field: keyof DiskUsage): Column<NodeSpace> {
+  const signed = (value: number): string => (value < 0 ? `−${bytes(-value)}` : bytes(value));
+  return { name, class: 'number', cell: ({ disk }) => orDash(disk?.[field], signed) };
+}
+
+function describePruning({ disk, pruning }: NodeSpace): string {
+  if (pruning === null) return disk === null ? '–' : 'off';
+  return `after ${duration(pruning.afterSeconds * 1_000)}, ${count(pruning.prunedEntries)} pruned`;
+}

@@ -1,0 +1,29 @@
+import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import type { ClusterNode } from '../cluster-node.ts';
+import { UsageMeter } from '../storage/usage/usage-meter.ts';
+import type { NodeData } from './open-data.ts';
+import type { Startup } from './startup.ts';
+
+/** Milliseconds between two measurements: as often as the console asks. */
+const intervalMs = 5_000;
+
+/** Keeps up to date what the node reports about its disk, so that requests for its status measure nothing. */
+export function watchUsage({ opened }: Startup, { store, reserve }: NodeData, node: ClusterNode): void {
+  const meter = new UsageMeter({
+    sizes: store.sizes,
+    roomBytes: () => reserve.roomBytes,
+    isCatchingUp: () => node.catchUp() !== null,
+    clock: systemClock,
+  });
+  const measure = (): void => {
+    try {
+      node.diskUsage = meter.measure();
+    } catch {
+      // A database that cannot be read fails its next write, which reports the cause.
+      node.diskUsage = undefined;
+    }
+  };
+  measure();
+  const timer = setInterval(measure, intervalMs).unref();
+  opened.defer(() => clearInterval(timer));
+}

@@ -1,0 +1,40 @@
+const dayMs = 86_400_000;
+/** Only the smallest size of each period counts, because the wipe after an erasure briefly fills all free pages. */
+const periodMs = 5 * 60_000;
+/** The first and the last period are a day apart, so that busy and quiet hours even out. */
+const maxPeriods = dayMs / periodMs + 1;
+
+interface Period {
+  readonly startMs: number;
+  leastBytes: number;
+}
+
+/** Estimates how fast a size grows, from its measurements in the last day. */
+export class Growth {
+  /** Oldest first. */
+  #complete: Period[] = [];
+  #current: Period | undefined;
+
+  /** `nowMs` is monotonic. */
+  add(nowMs: number, bytes: number): void {
+    if (this.#current !== undefined && nowMs - this.#current.startMs >= periodMs) {
+      if (this.#complete.push(this.#current) > maxPeriods) this.#complete.shift();
+      this.#current = undefined;
+    }
+    this.#current ??= { startMs: nowMs, leastBytes: bytes };
+    this.#current.leastBytes = Math.min(this.#current.leastBytes, bytes);
+  }
+
+  /** Forgets all measurements. */
+  clear(): void {
+    this.#complete = [];
+    this.#current = undefined;
+  }
+
+  /** Undefined until two periods are complete. */
+  get bytesPerDay(): number | undefined {
+    const [first, last] = [this.#complete[0], this.#complete.at(-1)];
+    if (first === undefined || last === undefined || first === last) return undefined;
+    return Math.round(((last.leastBytes - first.leastBytes) * dayMs) / (last.startMs - first.startMs));
+  }
+}
