@@ -10,6 +10,7 @@ import type {
   MembersResponse,
   RootResponse,
 } from '@grapevine/shared/contracts/node-api.ts';
+import type { DiskUsage } from '@grapevine/shared/contracts/node-space.ts';
 import type { PublishRequest } from '@grapevine/shared/contracts/publish.ts';
 import type { RepairReport, RepairRequest } from '@grapevine/shared/contracts/repair.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
@@ -126,6 +127,8 @@ export class ClusterNode implements NodeFacade, Stoppable {
   admission: Admission | undefined;
   /** Set once the node exists, because it needs the replica. */
   pruning: Pruning | undefined;
+  /** The last measurement, for the node's status. */
+  diskUsage: DiskUsage | undefined;
   readonly #parts: ClusterNodeParts;
   readonly #publisher: Publisher;
   /** The start on the monotonic clock. */
@@ -362,7 +365,7 @@ export class ClusterNode implements NodeFacade, Stoppable {
     return this.replica.hasJoined ? undefined : 'This node is asking its peers whether its log is complete.';
   }
 
-  #ownReport(): OwnReport {
+  #ownReport(): OwnReport & Pick<Member, 'disk' | 'pruning'> {
     const { quarantined, viewRecords: mendedViews } = this.integrity.scrubber.counts;
     const { open: forks } = this.integrity.forks.counts;
     const { clock } = this.#parts;
@@ -377,6 +380,8 @@ export class ClusterNode implements NodeFacade, Stoppable {
       forks,
       brokenObjects: this.bodies.brokenObjects(),
       trouble: this.unready() ?? null,
+      disk: this.diskUsage,
+      pruning: this.pruning?.report(),
     };
   }
 

@@ -1,5 +1,5 @@
 import { actKindOf } from './acts/all-acts.ts';
-import { checkEnd, hasErasedBodies, isSound, showSame } from './check/end-checks.ts';
+import { checkEnd, hasErasedBodies, isAllPruned, isSound, showSame } from './check/end-checks.ts';
 import type { SetFullCounts } from './check/set-full.ts';
 import { type Broken, SafetyViolation } from './check/violation.ts';
 import type { Plan } from './plan/plan.ts';
@@ -54,6 +54,9 @@ export async function runPlan(plan: Plan, disk?: DiskMaker): Promise<RunResult> 
     }
     const areBodiesGone = (): boolean => !hasErasedBodies(world);
     await waitFor(world, 'C13', 'erased bodies were left', areBodiesGone, slowCheckIntervalMs);
+    if (plan.settings.pruneAfterSeconds > 0) {
+      await waitFor(world, 'L7', 'erased entries were left', () => world.nodes.every(isAllPruned), slowCheckIntervalMs);
+    }
     if (plan.settings.eraseAfterSeconds > 0) {
       await waitFor(world, 'C9', 'nodes showed different messages', () => showSame(world), slowCheckIntervalMs);
     }

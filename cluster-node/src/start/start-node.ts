@@ -18,6 +18,7 @@ import { startPruning } from './start-pruning.ts';
 import { startReplication } from './start-replication.ts';
 import { startUpkeep } from './start-upkeep.ts';
 import type { Startup } from './startup.ts';
+import { watchUsage } from './watch-usage.ts';
 
 /** Time for pending requests after a stop signal, in milliseconds. It is shorter than the time for the whole stop. */
 const drainMs = 4_000;
@@ -41,6 +42,7 @@ export async function startNode(config: Config, logger: Logger): Promise<Started
   const queues = startQueues(startup, data, network, node);
   node.pruning = startPruning(startup, data, network, node);
   startUpkeep(startup, data, node, queues);
+  watchUsage(startup, data, node);
   const httpPort = await serveApi(startup, network, { service: node, queues: queues?.service, tracing });
   opened.defer(() => queues?.driver.handOver());
   const running = opened.move();

@@ -246,7 +246,8 @@ export class Clients {
     const ids = new Set(entries.map(({ id }) => id));
     const vector = views.expand(views.vector());
     const shown = this.#requests.find(({ id, origin, seq }) => ids.has(id) && (vector.get(origin) ?? 0) > seq);
-    if (shown !== undefined) {
+    // The request may have been in a gap. The node then has to compare its messages with those of others first.
+    if (shown !== undefined && node.process?.pruning?.state().isReconciled !== false) {
       throw new SafetyViolation('C13', `${node.name} shows ${shown.id}, and has the request to erase it`);
     }
     if (node.disk.data !== undefined) this.#endedJobs.check(node.name, node.disk.data, views);

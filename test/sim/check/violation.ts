@@ -14,11 +14,13 @@ export const guarantees = {
   C12: 'once an id is reported as settled, every node ends up with it for its idempotency key',
   C13: 'a node that has a request to erase a message does not show it, and in the end no disk has its body',
   C14: 'a repeated job that a newer message has replaced stays ended when that message is erased',
+  C15: 'every message that a node shows has a valid proof, and is found by its id',
   L1: 'once the faults have ended, all roots become equal within the rounds allowed',
   L2: 'once the faults have ended, all nodes agree on who is alive',
   L3: 'every publish that a running node accepts gets a response',
   L5: 'once the faults have ended, damage is found and repaired from sound copies',
   L6: 'nodes do not flood each other, whatever they receive',
+  L7: 'once the faults have ended, nodes that prune keep no segment whose entries are all erased',
   L4: 'every run ends',
   crash: 'nothing throws',
 } as const;

@@ -10,6 +10,8 @@ export interface PlanOverrides {
   readonly endMs?: number;
   /** The only kinds of faults to use. */
   readonly faults?: readonly string[];
+  /** Makes nodes prune, and gives them retention unless their clocks jump. */
+  readonly prunes?: boolean;
 }
 
 /**
@@ -34,10 +36,23 @@ export function drawPlan(seed: number, overrides: PlanOverrides = {}): Plan {
     if (parameters !== undefined) acts.push({ atMs, kind, ...parameters });
   }
   // Nodes with wrong clocks erase at other times, and so return different messages until the clocks agree.
-  const erases = random.below(4) === 0 && !chosen.some(({ kind }) => kind === 'clock-jump');
+  const erases =
+    (random.below(4) === 0 || overrides.prunes === true) && !chosen.some(({ kind }) => kind === 'clock-jump');
   const eraseAfterSeconds = erases ? 1 + random.below(5) : 0;
   const fewestToClose = random.below(2) === 0 ? 1 : settings.fewestToClose;
-  return { settings: { ...settings, eraseAfterSeconds, fewestToClose }, acts, endMs };
+  const prunes = (random.below(2) === 0 && erases) || overrides.prunes === true;
+  const pruneAfterSeconds = prunes ? 1 + random.below(2) : 0;
+  return {
+    settings: { ...settings, eraseAfterSeconds, pruneAfterSeconds, fewestToClose },
+    acts: prunes ? acts.map(withOlderBackup) : acts,
+    endMs,
+  };
+}
+
+/** Backups have to be older than retention and pruning together, or no log would end inside a gap. */
+function withOlderBackup(act: Act): Act {
+  const { kind, ageMs } = act;
+  return kind.startsWith('restore-') && typeof ageMs === 'number' ? { ...act, ageMs: 4 * ageMs } : act;
 }
 
 function drawSettings(seed: number, random: Random, { nodes }: PlanOverrides): Settings {

@@ -5,7 +5,7 @@ import { resultsTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { EntryDraft } from '../../replication/core/entry-draft.ts';
 import { DataDamage, unlessDamaged } from '../../storage/store/damage.ts';
 import type { KeyValueReader } from '../../storage/store/key-value.ts';
-import { treeOf } from '../../storage/store/stored-log.ts';
+import { gapAt, treeOf } from '../../storage/store/stored-log.ts';
 import { resultPlaces } from '../../storage/views/job-results.ts';
 import type { Views } from '../../storage/views/views.ts';
 import type { Ending, JobResult, ResultReader } from '../core/job-result.ts';
@@ -41,6 +41,7 @@ export class StoredResults implements ResultReader {
 
   resultsOf(group: string, job: Place, lastEpoch?: number): readonly JobResult[] | 'damaged' {
     const { store, readRecord, onDamage } = this.#parts;
+    if (gapAt(store, job.origin, job.seq) !== undefined) return [];
     try {
       const results: JobResult[] = [];
       for (const { origin, firstSeq, seq } of resultPlaces(store, this.#idOf(job))) {

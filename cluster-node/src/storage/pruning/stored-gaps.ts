@@ -12,7 +12,7 @@ import { seqKey } from '../store/keys.ts';
 import { gapsMark, mayHaveGaps } from '../store/schema.ts';
 import { treeOf } from '../store/stored-log.ts';
 import { pruneTiles } from '../store/tree-changes.ts';
-import { countDeadRecords } from './index-compaction.ts';
+import { countDeadRecords } from './dead-records.ts';
 
 /** The gap from `firstSeq` to `head`. Throws `DataDamage` unless the stored tree leads to a head with a valid signature. */
 export function provenGap(reader: KeyValueReader, checks: LogChecks, firstSeq: number, head: SignedHead): Gap {

@@ -15,8 +15,8 @@ export interface SortedRun {
   readonly end: number;
 }
 
-/** The level of the runs that take part in a compaction, which other merges leave alone. */
-export const compacting = 0xff;
+/** The level of the runs that take part in a full merge, which other merges leave alone. */
+export const fullMergeLevel = 0xff;
 
 export interface Manifest {
   /** Starts with 1. */
