@@ -54,7 +54,8 @@ export async function runPlan(plan: Plan, disk?: DiskMaker): Promise<RunResult> 
     }
     const areBodiesGone = (): boolean => !hasErasedBodies(world);
     await waitFor(world, 'C13', 'erased bodies were left', areBodiesGone, slowCheckIntervalMs);
-    if (plan.settings.pruneAfterSeconds > 0) {
+    // After a jump of a clock, the time to prune can be hours away.
+    if (plan.settings.pruneAfterSeconds > 0 && !plan.acts.some(({ kind }) => kind === 'clock-jump')) {
       await waitFor(world, 'L7', 'erased entries were left', () => world.nodes.every(isAllPruned), slowCheckIntervalMs);
     }
     if (plan.settings.eraseAfterSeconds > 0) {

@@ -6,14 +6,12 @@ import type { StoredEntry } from '@grapevine/cluster-node/storage/views/stored-e
 import type { Views } from '@grapevine/cluster-node/storage/views/views.ts';
 import { fromHex, toHex } from '@grapevine/shared/log/bytes.ts';
 import { hlcToHex } from '@grapevine/shared/log/hlc.ts';
-import { erasuresTopic } from '@grapevine/shared/log/internal-topics.ts';
 import { Frontier } from '@grapevine/shared/merkle/frontier.ts';
 import { emptyRoot } from '@grapevine/shared/merkle/tree-hash.ts';
 import { inclusionProof } from '@grapevine/shared/merkle/tree-reader.ts';
 import { verifyInclusion } from '@grapevine/shared/merkle/verify.ts';
 import { withSegment } from '../../../cluster-node/src/replication/core/grow-tree.ts';
 import { isAllErased, isGap, type Segment } from '../../../cluster-node/src/replication/wire/segment.ts';
-import { topicKey } from '../../../cluster-node/src/storage/store/keys.ts';
 import type { SimNode } from '../sim-node.ts';
 import type { World } from '../world.ts';
 import type { SetFullCounts } from './set-full.ts';
@@ -101,7 +99,7 @@ export function isAllPruned({ disk, process }: SimNode): boolean {
   const isLeft = (segment: Segment, i: number, log: readonly Segment[]): boolean =>
     isGap(segment) ? isGap(log[i + 1]) : isAllErased(segment);
   if (process?.pruning?.state().isReconciled !== true) return false;
-  if (disk.data?.get('topics', topicKey(erasuresTopic)) !== undefined) return false;
+  if (disk.store?.erasures.size !== 0) return false;
   return !disk.heads().some(({ origin }) => disk.segments(origin).map(decodeSegment).some(isLeft));
 }
 

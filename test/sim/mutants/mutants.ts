@@ -4,6 +4,7 @@
  */
 
 import type { Mutant } from './mutant.ts';
+import { pruningMutants } from './pruning-mutants.ts';
 import { queueMutants } from './queue-mutants.ts';
 
 const core = 'cluster-node/src/replication/core';
@@ -522,4 +523,5 @@ export const mutants: readonly Mutant[] = [
     caughtBy: { test: `${closed}/closed-logs.long.test.ts` },
   },
   ...queueMutants,
+  ...pruningMutants,
 ];

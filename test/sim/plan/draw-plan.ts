@@ -42,17 +42,22 @@ export function drawPlan(seed: number, overrides: PlanOverrides = {}): Plan {
   const fewestToClose = random.below(2) === 0 ? 1 : settings.fewestToClose;
   const prunes = (random.below(2) === 0 && erases) || overrides.prunes === true;
   const pruneAfterSeconds = prunes ? 1 + random.below(2) : 0;
-  return {
-    settings: { ...settings, eraseAfterSeconds, pruneAfterSeconds, fewestToClose },
-    acts: prunes ? acts.map(withOlderBackup) : acts,
-    endMs,
-  };
+  const plan = { settings: { ...settings, eraseAfterSeconds, pruneAfterSeconds, fewestToClose }, acts, endMs };
+  return prunes ? withTimeToPrune(plan) : plan;
 }
 
-/** Backups have to be older than retention and pruning together, or no log would end inside a gap. */
-function withOlderBackup(act: Act): Act {
-  const { kind, ageMs } = act;
-  return kind.startsWith('restore-') && typeof ageMs === 'number' ? { ...act, ageMs: 4 * ageMs } : act;
+/**
+ * Adds two pauses, and makes backups older than one of them. A block is pruned only after its last erasure, and the
+ * short logs of a run are mostly one block.
+ */
+function withTimeToPrune({ settings, acts, endMs }: Plan): Plan {
+  const pauseMs = (settings.eraseAfterSeconds + 2 * settings.pruneAfterSeconds + 2) * 1_000;
+  const delayed = acts.map((act): Act => {
+    const { kind, atMs, ageMs } = act;
+    const age = kind.startsWith('restore-') && typeof ageMs === 'number' ? { ageMs: ageMs + pauseMs } : {};
+    return { ...act, ...age, atMs: atMs + Math.floor((3 * atMs) / endMs) * pauseMs };
+  });
+  return { settings, acts: delayed, endMs: endMs + 2 * pauseMs };
 }
 
 function drawSettings(seed: number, random: Random, { nodes }: PlanOverrides): Settings {

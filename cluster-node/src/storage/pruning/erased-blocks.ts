@@ -44,8 +44,10 @@ export function noteErasure(batch: Batch, origin: string, firstSeq: number): voi
   if (isPruning(batch)) batch.put('meta', queueKey({ origin, start, sinceMs: 0 }), encodeNote(start));
 }
 
-export function isQueued(reader: KeyValueReader, origin: string, start: number): boolean {
-  return reader.get('meta', blockKey({ origin, start })) !== undefined;
+/** False also for a block with a time in the future, from a clock that has been corrected since. */
+export function isQueued(reader: KeyValueReader, block: Pick<ErasedBlock, 'origin' | 'start'>, nowMs: number): boolean {
+  const sinceMs = decodeNote(reader.get('meta', blockKey(block)));
+  return sinceMs > 0 && sinceMs <= nowMs;
 }
 
 /** The block that has waited longest. Those without a time come first. */

@@ -44,11 +44,11 @@ export class Pruner {
 
   /** Returns whether more is left to do immediately. Unless it `mayPrune`, it only keeps the queue in order. */
   async slice(mayPrune: boolean): Promise<boolean> {
-    const { store, checks, onDamage } = this.#parts;
+    const { store, checks, clock, onDamage } = this.#parts;
     const { slice, unqueued, entries } = await store.maintain((batch, indexes) => {
       const slice = new Slice(batch, indexes, checks.hash);
       setPruning(batch, true);
-      const unqueued = this.#unqueued && queueBlocks(slice, this.#unqueued);
+      const unqueued = this.#unqueued && queueBlocks(slice, this.#unqueued, clock.wallMs());
       return { slice, unqueued, entries: this.#pruneDue(slice, mayPrune) };
     });
     this.#unqueued = unqueued;
@@ -80,7 +80,7 @@ export class Pruner {
 }
 
 /** Queues the blocks that have segments, from the key `from` on. Returns where to continue, or undefined at the end. */
-function queueBlocks(slice: Slice, from: Uint8Array): Uint8Array | undefined {
+function queueBlocks(slice: Slice, from: Uint8Array, nowMs: number): Uint8Array | undefined {
   const { batch } = slice;
   let next = from;
   while (!slice.isFull) {
@@ -88,7 +88,7 @@ function queueBlocks(slice: Slice, from: Uint8Array): Uint8Array | undefined {
     if (pair === undefined) return undefined;
     const [origin, start] = [toHex(pair[0].subarray(0, originLength)), blockStart(seqOfKey(pair[0]))];
     slice.spend(noteCost + pair[1].length);
-    if (!isQueued(batch, origin, start)) noteErasure(batch, origin, start);
+    if (!isQueued(batch, { origin, start }, nowMs)) noteErasure(batch, origin, start);
     next = seqKey(origin, start + blockEntries);
   }
   return next;

@@ -94,3 +94,28 @@ test('packing does not undo a write that is too large for the journal and goes d
   assert.equal(Buffer.from(store.get(table, seqKey(origin, 5))).toString(), 'new');
   await store.close();
 });
+
+test('deleting segments changes no other, and leaves no copy of a text that a wipe would miss', async (t) => {
+  const { folder, database } = newDatabase(t);
+  const seqs = upTo(2_048);
+  const isText = (seq) => seq % 23 === 0;
+  const textOf = (seq) => Buffer.alloc(500, `text ${seq};`);
+  await database.write(changes(seqs, (seq) => (isText(seq) ? textOf(seq) : Buffer.alloc(200))));
+  // The same transaction needs new pages elsewhere, and gets those that the deletions have emptied.
+  const others = upTo(2_000).map((seq) => ({ table: 'postings', key: seqKey(origin, seq), value: Buffer.alloc(90) }));
+  await database.write([
+    ...changes(
+      seqs.filter((seq) => !isText(seq)),
+      () => undefined,
+    ),
+    ...others.toReversed(),
+  ]);
+  const texts = changes(seqs.filter(isText), textOf);
+  assert.deepEqual(
+    contents(database),
+    texts.map(({ key, value }) => Buffer.concat([key, value]).toHex()),
+  );
+  await database.write(changes(seqs.filter(isText), () => Buffer.alloc(200)));
+  await database.wipe(texts, directly, t.signal);
+  assert.equal(readFileSync(dataFile(folder), 'latin1').match(/text \d+;/)?.[0], undefined);
+});

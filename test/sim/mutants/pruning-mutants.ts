@@ -1,0 +1,107 @@
+import type { Mutant } from './mutant.ts';
+
+const scenarios = 'test/sim/pruning/pruning.test.ts';
+const store = 'cluster-node/src/storage/pruning/pruner.test.ts';
+
+function mutant(name: string, file: string, find: string, replace: string, test = scenarios): Mutant {
+  return { name, patches: [{ file: `cluster-node/src/${file}`, find, replace }], caughtBy: { test } };
+}
+
+/** One for each rule of pruning. */
+export const pruningMutants: readonly Mutant[] = [
+  mutant('prunes messages that are retained', 'storage/pruning/prune-block.ts', ' || !isAllErased(segment)', ''),
+  mutant('prunes before the period is over', 'storage/pruning/pruner.ts', 'block.sinceMs > dueMs || ', ''),
+  mutant(
+    'prunes what a member lacks',
+    'storage/pruning/prune-block.ts',
+    '!common.includes({ origin, seq: segment.head.size - 1 })',
+    'false',
+  ),
+  mutant(
+    'prunes beside an earlier release',
+    'storage/pruning/pruning.ts',
+    "      if (response !== 'same-rules')",
+    "if (response === 'earlier-release') return []; if (response !== 'same-rules')",
+  ),
+  mutant('takes other rules for its own', 'storage/pruning/roll-call.ts', 'state.rules === rulesDigest', 'true'),
+  mutant(
+    'forgets absent members when it restarts',
+    'storage/pruning/roster.ts',
+    '[...listed(), ...this.#unheard]',
+    'listed()',
+  ),
+  mutant(
+    'accepts a gap over new messages',
+    'replication/core/erasure-guard.ts',
+    'Math.max(this.#smallestAgeMs, this.#pruneAfterMs)',
+    '0',
+  ),
+  mutant(
+    'prunes the end of a log that a member can continue',
+    'storage/pruning/overtaken-log.ts',
+    ', ...reports.map(({ prunedFrom }) => prunedFrom)',
+    '',
+  ),
+  mutant(
+    'gives up messages for nodes with other rules',
+    'storage/pruning/overtaken-log.ts',
+    '!isWitnessed && ',
+    'false && ',
+  ),
+  mutant('destroys leftovers', 'storage/pruning/leftovers.ts', 'await setAside(complete)', ''),
+  mutant('shows what a pruned record has erased', 'storage/views/append-segment.ts', 'noteMissed(batch, segment);', ''),
+  mutant(
+    'reconciles only after gaps',
+    'storage/views/append-segment.ts',
+    'noteMissed(batch, segment);',
+    'if (isGap(segment)) noteMissed(batch, segment);',
+  ),
+  mutant(
+    'believes a single witness',
+    'storage/pruning/reconciliation.ts',
+    '? 1 : witnesses.length',
+    '? witnesses.length : witnesses.length',
+  ),
+  mutant('keeps writing to a log that ends inside a gap', 'storage/pruning/pruning.ts', 'if (isWriting)', 'if (false)'),
+  mutant(
+    'keeps the views of messages that a gap has repaired',
+    'integrity/damage/repair-segment.ts',
+    'forgetErased(batch, indexes, gap);',
+    '',
+  ),
+  mutant(
+    'lets earlier releases open data with gaps',
+    'storage/store/schema.ts',
+    'versionWithGaps] = [1, 2]',
+    'versionWithGaps] = [1, 1]',
+    store,
+  ),
+  mutant(
+    'keeps the ids of pruned entries in the index',
+    'storage/pruning/pruner.ts',
+    '(await store.maintain(dropDeadRecords))',
+    'false',
+    store,
+  ),
+  mutant(
+    'prunes the segment that names an object of the archive',
+    'storage/pruning/prune-block.ts',
+    'usesArchive(batch) ?',
+    'false ?',
+    store,
+  ),
+  mutant(
+    'prunes what the archive still has to erase',
+    'storage/pruning/prune-block.ts',
+    'hasNotes(batch, { origin, seq: start })',
+    'false',
+    store,
+  ),
+  mutant(
+    'leaves copies of texts when it deletes segments',
+    'storage/store/lmdb-key-value.ts',
+    'deleted.length === 0 ?',
+    'true ?',
+    'cluster-node/src/storage/store/pack-pages.test.ts',
+  ),
+];
