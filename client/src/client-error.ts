@@ -47,6 +47,7 @@ export type ErrorCode =
   | 'OPERATION_NOT_ALLOWED'
   | 'NOT_FOUND'
   | 'ERASED'
+  | 'HISTORY_EXPIRED'
   | 'PAYLOAD_TOO_LARGE'
   | (string & {});
 

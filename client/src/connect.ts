@@ -8,6 +8,23 @@
  * ```
  */
 
+// biome-ignore-all assist/source/organizeImports: bundles keep this order, and compress 200 bytes better with it.
+import { type AddOptions, type GroupReport, type GroupSettings, Queue, type WorkOptions } from './queues/queue.ts';
+import { Api, type ApiOptions, type CallOptions } from './transport/api.ts';
+import { readMessage } from './reading/by-id.ts';
+import { requiring } from './reading/consistency.ts';
+import { type CountOptions, type MessageCount, readCount } from './reading/counts.ts';
+import { OwnReads } from './reading/own-reads.ts';
+import { type Page, type PageFilter, type PageOptions, readPage } from './reading/pages.ts';
+import type { Topics } from './reading/selection.ts';
+import {
+  type Erasure,
+  type LiveMessage,
+  type SubscribeOptions,
+  type Subscription,
+  Subscriptions,
+} from './reading/subscriptions.ts';
+import { readState, TopicState } from './reading/topic-state.ts';
 import { Audit, type AuditNode, type LogHead } from './audit.ts';
 import { errorFrom, type GrapevineError } from './client-error.ts';
 import { documents } from './documents.ts';
@@ -23,21 +40,6 @@ import type { Job } from './queues/job.ts';
 import type { JobHandle, JobWaitOptions } from './queues/job-handle.ts';
 import type { JobStatus } from './queues/job-status.ts';
 import { JobWatcher } from './queues/job-watcher.ts';
-import { type AddOptions, type GroupReport, type GroupSettings, Queue, type WorkOptions } from './queues/queue.ts';
-import { readMessage } from './reading/by-id.ts';
-import { requiring } from './reading/consistency.ts';
-import { type CountOptions, type MessageCount, readCount } from './reading/counts.ts';
-import { OwnReads } from './reading/own-reads.ts';
-import { type Page, type PageFilter, type PageOptions, readPage } from './reading/pages.ts';
-import type { Topics } from './reading/selection.ts';
-import {
-  type Erasure,
-  type LiveMessage,
-  type SubscribeOptions,
-  type Subscription,
-  Subscriptions,
-} from './reading/subscriptions.ts';
-import { applyTo, TopicState } from './reading/topic-state.ts';
 import {
   listRevocations,
   type Revocation,
@@ -46,7 +48,6 @@ import {
   type Revoked,
   revoke,
 } from './revocations.ts';
-import { Api, type ApiOptions, type CallOptions } from './transport/api.ts';
 import type { Session, SignInOptions, SignOutOptions } from './transport/cookie-session.ts';
 import { retryForMs, unlessAborted } from './transport/retry.ts';
 import { type SocketSource, Streams } from './transport/streams.ts';
@@ -209,7 +210,7 @@ export class Grapevine {
    * at any node. Ends with the loop, or with `signal`. Also takes a pattern or a list: `subscribe('rooms/*', { filter: { author: 'ada' } })`.
    */
   subscribe<Body = unknown>(topics: Topics, options: SubscribeOptions = {}): Subscription<LiveMessage<Body>> {
-    warnOfUnknown(options, 'since', 'signal', 'filter', 'newestPerKey');
+    warnOfUnknown(options, 'since', 'signal', 'filter', 'newestPerKey', 'failIfExpired');
     return this.#subscriptions.messages<Body>(topics, options);
   }
 
@@ -218,7 +219,7 @@ export class Grapevine {
    * `for await (const { id } of grapevine.erasures('orders/eu')) hide(id);`
    */
   erasures(topics: Topics, options: Omit<SubscribeOptions, 'filter'> = {}): Subscription<Erasure> {
-    warnOfUnknown(options, 'since', 'signal', 'newestPerKey');
+    warnOfUnknown(options, 'since', 'signal', 'newestPerKey', 'failIfExpired');
     return this.#subscriptions.erasures(topics, options);
   }
 
@@ -271,18 +272,8 @@ export class Grapevine {
    */
   async state<Body = unknown>(topic: string, options: Pick<PageOptions, 'signal'> = {}): Promise<TopicState<Body>> {
     warnOfUnknown(options, 'signal');
-    const { signal } = options;
-    const selection = { first: 100, newestPerKey: true, ...(signal === undefined ? {} : { signal }) };
-    const messages = new Map<string, Message<Body>>();
-    let page = await this.messages<Body>(topic, selection);
-    // What changes while the other pages are read can end keys of earlier ones.
-    const since = page.consistencyToken;
-    for (;;) {
-      for (const message of page.messages) applyTo(messages, message);
-      if (!page.hasNextPage || page.endCursor === undefined) break;
-      page = await this.messages<Body>(topic, { ...selection, after: page.endCursor });
-    }
-    return new TopicState(topic, this.#subscriptions, messages, since);
+    const read = (signal: AbortSignal | undefined) => readState((page) => this.messages<Body>(topic, page), signal);
+    return new TopicState(topic, this.#subscriptions, await read(options.signal), read);
   }
 
   /** The names of all topics that this client may read. */

@@ -1,4 +1,5 @@
 import { expected } from '@grapevine/shared/contracts/expected.ts';
+import { failIfExpiredText, historyExpired } from '@grapevine/shared/contracts/expired-history.ts';
 import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
 import { hashSchema, tokenSchema } from '@grapevine/shared/contracts/identifiers.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
@@ -39,6 +40,10 @@ const syncQuerySchema = z.strictObject({
     .describe(
       'Whether to return only messages that are the newest of their `key`, to follow the state of a topic: start with the `token` of the first page of its state. An empty body ends the key.',
     ),
+  failIfExpired: z
+    .enum(['true', 'false'], expected('true or false'))
+    .optional()
+    .describe(`${failIfExpiredText} After a start without \`since\`, send it only once \`more\` has been false.`),
   limit: limitSchema,
   erasures: z
     .enum(['true', 'false'], expected('true or false'))
@@ -74,24 +79,31 @@ export const syncEndpoints = [
       { name: 'Delta', of: syncSchema },
       'Grapevine-Consistency',
     ),
-    errors: [...readErrors, 'INVALID_CURSOR', 'NOT_YET'],
-    async handle({ request, caller, query: { wait, since, newestPerKey, topics = ['*'], filter, ...query } }, ports) {
+    errors: [...readErrors, 'INVALID_CURSOR', 'NOT_YET', 'HISTORY_EXPIRED'],
+    async handle({ request, caller, query: given }, ports) {
+      const { wait, since, newestPerKey, failIfExpired, topics = ['*'], filter, ...query } = given;
+      // A first read has no copy that could be outdated.
+      const isChecked = failIfExpired === 'true' && since !== undefined;
       const selection = parseSelection(topics, filter);
       const required = requiredConsistency(request);
-      const read = (from: string | undefined, consistency: string | undefined) =>
-        ports.cluster.call(caller, 'sync', {
+      const read = async (from: string | undefined, consistency: string | undefined) => {
+        const response = await ports.cluster.call(caller, 'sync', {
           ...query,
           ...syncQueryOf(selection),
           newestPerKey: newestPerKey === 'true',
           since: from,
           consistency,
         });
+        if (isChecked && response.expired !== undefined) throw historyExpired();
+        return response;
+      };
       const poll = {
         ...selection,
         ...query,
         since,
         required,
         newestPerKey: newestPerKey === 'true',
+        failIfExpired: isChecked,
         waitMs: wait * 1_000,
       };
       const delta = wait === 0 ? read(since, required) : pollDelta(ports.cluster.feeds, caller, poll, read);

@@ -42,7 +42,8 @@ async function* withHeartbeats(
   const topics = request.topic === '' ? request.topics : [request.topic, ...request.topics];
   const selection = parseSelection(topics.length === 0 ? ['*'] : topics, givenFilter(request.filter));
   const since = readToken(request.since) ?? (await cluster.currentToken());
-  const events = cluster.stream(caller, { ...selection, since, newestPerKey: request.newestPerKey });
+  const { newestPerKey, failIfExpired } = request;
+  const events = cluster.stream(caller, { ...selection, since, newestPerKey, failIfExpired });
   let wake = (_token: string): void => {};
   const onTime = (): void => wake(events.token ?? since);
   const heartbeats = setInterval(onTime, heartbeatMs);

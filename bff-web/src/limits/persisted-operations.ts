@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { documents as libraryDocuments, placedDocuments } from '@grapevine/client/documents.ts';
+import { failingDocuments, documents as libraryDocuments, placedDocuments } from '@grapevine/client/documents.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { decodeText } from '@grapevine/shared/files/decode-text.ts';
 import type { GraphQLParams, Plugin } from 'graphql-yoga';
@@ -38,6 +38,7 @@ export class PersistedOperations {
       ...this.#fixed.values(),
       ...Object.values(libraryDocuments),
       ...Object.values(placedDocuments()),
+      ...failingDocuments(),
     ]);
     this.#only = only;
   }

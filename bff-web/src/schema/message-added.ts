@@ -1,4 +1,5 @@
 import type { MessageEvent } from '@grapevine/shared/cluster-client/feeds/subscription.ts';
+import { failIfExpiredText } from '@grapevine/shared/contracts/expired-history.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { builder, type FieldRules } from './builder.ts';
 import { MessageType } from './message.ts';
@@ -27,16 +28,18 @@ builder.subscriptionField('messageAdded', (t) =>
         description: 'The token of an event also covers the skipped messages before it.',
       }),
       since: t.arg.string(),
+      failIfExpired: t.arg.boolean({ description: failIfExpiredText }),
       newestPerKey: t.arg.boolean({
         description:
           'Only messages that are the newest of their `key`, to follow the state of the topic: start with the `consistencyToken` of its first page. An empty body ends the key.',
       }),
     },
     extensions: { ...rules },
-    subscribe: async (_root, { filter, since, newestPerKey, ...topics }, { cluster, caller }) =>
+    subscribe: async (_root, { filter, since, newestPerKey, failIfExpired, ...topics }, { cluster, caller }) =>
       cluster.stream(caller, {
         ...readSelection(topics, filter),
         since: await startToken(cluster, since),
+        failIfExpired: failIfExpired ?? false,
         newestPerKey: newestPerKey ?? false,
       }),
     resolve: (event) => event,

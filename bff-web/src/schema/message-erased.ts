@@ -1,4 +1,5 @@
 import type { ErasureEvent } from '@grapevine/shared/cluster-client/feeds/subscription.ts';
+import { failIfExpiredText } from '@grapevine/shared/contracts/expired-history.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { builder, type FieldRules } from './builder.ts';
 import { readSelection, topicArguments } from './selection.ts';
@@ -20,12 +21,17 @@ builder.subscriptionField('messageErased', (t) =>
   t.field({
     type: ErasureEventType,
     description: 'Requested erasures of messages of topics. Without `since`, only new ones.',
-    args: { ...topicArguments(), since: t.arg.string() },
+    args: {
+      ...topicArguments(),
+      since: t.arg.string(),
+      failIfExpired: t.arg.boolean({ description: failIfExpiredText }),
+    },
     extensions: { ...rules },
-    subscribe: async (_root, { since, ...topics }, { cluster, caller }) =>
+    subscribe: async (_root, { since, failIfExpired, ...topics }, { cluster, caller }) =>
       cluster.erasures(caller, {
         ...readSelection(topics),
         since: await startToken(cluster, since),
+        failIfExpired: failIfExpired ?? false,
       }),
     resolve: (event) => event,
   }),

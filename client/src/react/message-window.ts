@@ -1,6 +1,16 @@
-import type { Grapevine, Message, Outbox, OutboxChange, Page, PageOptions, UnsentMessage } from '../connect.ts';
-import { pause } from '../transport/retry.ts';
-import { whenAborted } from '../transport/when-aborted.ts';
+import type {
+  Grapevine,
+  GrapevineError,
+  Message,
+  Outbox,
+  OutboxChange,
+  Page,
+  PageOptions,
+  SubscribeOptions,
+  UnsentMessage,
+} from '../connect.ts';
+import { pause, pauseMs } from '../transport/retry.ts';
+import { endedBy, whenAborted } from '../transport/when-aborted.ts';
 import { History } from './history.ts';
 import { keepTrying } from './keep-trying.ts';
 import { isEdit, type ListedMessage, listOf, type WaitingMessage, writeHeader } from './message-list.ts';
@@ -38,7 +48,7 @@ export class MessageWindow<Body> {
   readonly #signal: AbortSignal;
   /** Ends the reading of the topic. */
   readonly #reading = new AbortController();
-  readonly #history = new History<Body>();
+  #history = new History<Body>();
   /** By idempotency key. */
   readonly #unsent = new Map<string, UnsentMessage<Body>>();
   #messages: readonly ListedMessage<Body>[] = [];
@@ -67,17 +77,33 @@ export class MessageWindow<Body> {
     }
   }
 
+  /** Starts again with the newest page if edits or erasures have expired before they arrived. */
   async #followTopic(): Promise<void> {
-    const page = await this.#read({});
+    for (let attempt = 0; ; attempt++) {
+      const run = endedBy(this.#reading.signal);
+      try {
+        return await this.#followFromNewest(run.signal);
+      } catch (error) {
+        run.abort();
+        if ((error as Partial<GrapevineError> | undefined)?.code !== 'HISTORY_EXPIRED') throw error;
+        await pause(pauseMs(attempt, error), this.#reading.signal);
+      }
+    }
+  }
+
+  async #followFromNewest(signal: AbortSignal): Promise<void> {
+    const page = await this.#read({}, signal);
+    this.#history = new History();
     const since = page.consistencyToken;
     this.#position = since;
     this.#prepend(page);
-    await Promise.all([this.#followMessages(since), this.#followErasures(since), this.#readOlderPages()]);
+    const options = { since, signal, failIfExpired: true };
+    await Promise.all([this.#followMessages(options), this.#followErasures(options), this.#readOlderPages(signal)]);
   }
 
-  async #followMessages(since: string): Promise<void> {
+  async #followMessages(options: SubscribeOptions): Promise<void> {
     const { client, topic } = this.#source;
-    for await (const message of client.subscribe<Body>(topic, { since, signal: this.#reading.signal })) {
+    for await (const message of client.subscribe<Body>(topic, options)) {
       this.#position = message.consistencyToken;
       this.#history.add(message);
       this.#noteArrival(message);
@@ -85,35 +111,34 @@ export class MessageWindow<Body> {
     }
   }
 
-  async #followErasures(since: string): Promise<void> {
+  async #followErasures(options: SubscribeOptions): Promise<void> {
     const { client, topic } = this.#source;
-    for await (const { id } of client.erasures(topic, { since, signal: this.#reading.signal })) {
+    for await (const { id } of client.erasures(topic, options)) {
       this.#history.erase(id);
       this.#showSoon();
     }
   }
 
-  async #readOlderPages(): Promise<void> {
+  async #readOlderPages(signal: AbortSignal): Promise<void> {
     for (;;) {
       await new Promise<void>((resolve) => {
         this.#wantOlder = resolve;
       });
-      await this.#readOlderPage();
+      await this.#readOlderPage(signal);
     }
   }
 
-  async #readOlderPage(): Promise<void> {
+  async #readOlderPage(signal: AbortSignal): Promise<void> {
     const { older } = this.#history;
     if (older === undefined) return;
-    const page = await this.#read(older);
+    const page = await this.#read(older, signal);
     // If the history has dropped messages meanwhile, this page would leave a gap.
     if (older === this.#history.older) this.#prepend(page);
-    else await this.#readOlderPage();
+    else await this.#readOlderPage(signal);
   }
 
-  #read(place: PageOptions): Promise<Page<Body>> {
+  #read(place: PageOptions, signal: AbortSignal): Promise<Page<Body>> {
     const { client, topic, pageSize } = this.#source;
-    const { signal } = this.#reading;
     return keepTrying(() => client.messages<Body>(topic, { ...place, last: pageSize, signal }), signal);
   }
 

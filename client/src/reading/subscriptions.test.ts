@@ -1,10 +1,12 @@
 /** A client during outages, with a server in memory and simulated time. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import { decodeToken, encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
 import { simulateTime } from '@grapevine/test/fixtures/simulated-time.ts';
 import { connect } from '../connect.ts';
+import { MessageWindow } from '../react/message-window.ts';
 
 const [kept, lost] = ['a'.repeat(32), 'b'.repeat(32)];
 const present = encodeToken(new Map([[kept, 1]]));
@@ -34,10 +36,10 @@ function start(context) {
     }
     send(text) {
       this.received++;
-      const { type, id } = JSON.parse(text);
+      const { type, id, payload: request } = JSON.parse(text);
       const send = (type, payload) => this.onmessage({ data: JSON.stringify({ id, type, payload }) });
       if (type === 'connection_init') send('connection_ack');
-      if (type === 'subscribe') server.subscribers.push({ send, cut: () => this.onclose() });
+      if (type === 'subscribe') server.subscribers.push({ ...request, send, cut: () => this.onclose() });
     }
     close() {
       this.readyState = 3;
@@ -162,4 +164,36 @@ test('jobs that are awaited one after another share a WebSocket, which closes wh
   await resultOf('4'.repeat(64));
   client.close();
   assert.deepEqual(states(), ['closed', 'closed']);
+});
+
+test('a state is followed without the check at a server that does not know it', async (context) => {
+  const { server, client, reported, pass } = start(context);
+  const ended = assert.rejects((await client.state('carts')).changes().next(), { code: 'OPERATION_NOT_ALLOWED' });
+  await pass(1);
+  for (const code of ['GRAPHQL_VALIDATION_FAILED', 'UNAVAILABLE', 'OPERATION_NOT_ALLOWED', 'OPERATION_NOT_ALLOWED']) {
+    server.subscribers.at(-1).send('error', [failure(code)]);
+    await pass(1);
+  }
+  assert.deepEqual(
+    server.subscribers.map(({ query }) => query.includes('failIfExpired')),
+    [true, false, true, false],
+  );
+  assert.deepEqual(reported, ['UNAVAILABLE', 'online']);
+  await ended;
+});
+
+test('the window of a hook drops its messages and reads again when erasures have expired', async (context) => {
+  const { server, client, pass } = start(context);
+  const views = [];
+  void new MessageWindow({ client, topic: 'chat', pageSize: 9 }, (view) => views.push(view), context.signal).follow();
+  await pass(1);
+  const [messages, erasures] = server.subscribers;
+  const message = { id: '1', body: 'erased meanwhile', createdAt: new Date().toISOString() };
+  messages.send('next', { data: { event: { message, consistencyToken: present } } });
+  await pass(1);
+  assert.equal(views.at(-1).messages.length, 1);
+  erasures.send('error', [failure('HISTORY_EXPIRED')]);
+  await pass(2);
+  assert.deepEqual([views.at(-1).messages, views.at(-1).error], [[], undefined]);
+  assert.equal(server.subscribers.filter(({ query }) => query.includes('failIfExpired')).length, 4);
 });

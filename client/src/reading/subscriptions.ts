@@ -1,5 +1,5 @@
 import { GrapevineError } from '../client-error.ts';
-import { documents } from '../documents.ts';
+import { documents, failingIfExpired } from '../documents.ts';
 import { type Message, type MessageData, messageFrom } from '../message.ts';
 import type { MessageFilter } from '../message-filter.ts';
 import { oneByOne } from '../publishing/one-by-one.ts';
@@ -19,6 +19,8 @@ export interface SubscribeOptions {
   readonly filter?: MessageFilter | undefined;
   /** Only messages that are the newest of their key, to follow the state of the topic. */
   readonly newestPerKey?: boolean | undefined;
+  /** Throws `HISTORY_EXPIRED` instead of skipping what retention has removed. Servers before 0.4.0 cannot tell. */
+  readonly failIfExpired?: boolean | undefined;
 }
 
 /** The items of a subscription, for a `for await` loop. */
@@ -46,11 +48,15 @@ interface Resumable {
   readonly consistencyToken: string;
 }
 
+/** Returns items in the place of those that have expired, and the token after them. */
+type Recover<Item> = (signal: AbortSignal) => Promise<[Item[], string]>;
+
 /** A kind of subscription, and how its events become the items of the loop. */
 export interface Feed<Event extends Resumable, Item> {
   /** GraphQL subscriptions with the variable `since`, whose only field has the alias `event`. */
   readonly queries: SelectionQueries;
   readonly itemOf: (event: Event) => Item;
+  readonly recover?: Recover<Item> | undefined;
 }
 
 const messageFeed: Feed<Resumable & { readonly message: MessageData }, LiveMessage> = {
@@ -63,12 +69,13 @@ const erasureFeed: Feed<Erasure, Erasure> = {
   itemOf: (event) => event,
 };
 
-interface FeedVariables {
+interface FeedVariables extends SubscribeOptions {
   readonly topics: readonly string[];
-  readonly filter: MessageFilter | undefined;
   readonly since: string;
-  readonly newestPerKey: boolean | undefined;
 }
+
+/** How servers before release 0.4.0 refuse `failIfExpired`. */
+const unknownDocument = ['GRAPHQL_VALIDATION_FAILED', 'OPERATION_NOT_ALLOWED'];
 
 /** Where a subscription starts: at `since`, or at the present, which only the server knows. */
 class StartPosition {
@@ -114,8 +121,12 @@ export class Subscriptions {
     this.#streams = streams;
   }
 
-  messages<Body>(topics: Topics, options: SubscribeOptions): Subscription<LiveMessage<Body>> {
-    return this.follow(messageFeed, topics, options) as Subscription<LiveMessage<Body>>;
+  messages<Body>(
+    topics: Topics,
+    options: SubscribeOptions,
+    recover?: Recover<LiveMessage>,
+  ): Subscription<LiveMessage<Body>> {
+    return this.follow({ ...messageFeed, recover }, topics, options) as Subscription<LiveMessage<Body>>;
   }
 
   erasures(topics: Topics, options: Omit<SubscribeOptions, 'filter'>): Subscription<Erasure> {
@@ -126,7 +137,7 @@ export class Subscriptions {
   follow<Event extends Resumable, Item>(
     feed: Feed<Event, Item>,
     selected: Topics,
-    { since, signal, filter, newestPerKey }: SubscribeOptions,
+    { since, signal, ...options }: SubscribeOptions,
   ): Subscription<Item> {
     void this.#streams.requireSocket();
     const topics = [selected].flat();
@@ -150,7 +161,7 @@ export class Subscriptions {
     );
     // The loop throws the same error, so applications need not wait for this.
     ready.catch(() => undefined);
-    const items = oneByOne(this.#read(feed, { topics, filter, newestPerKey }, position, ended), ended.signal);
+    const items = oneByOne(this.#read(feed, { ...options, topics }, position, ended), ended.signal);
     return asSubscription(items, ready, ended);
   }
 
@@ -187,8 +198,8 @@ export class Subscriptions {
   }
 
   async *#resumed<Event extends Resumable, Item>(
-    { queries, itemOf }: Feed<Event, Item>,
-    { since, newestPerKey, topics, filter }: FeedVariables,
+    { queries, itemOf, recover }: Feed<Event, Item>,
+    { since, newestPerKey, topics, filter, failIfExpired }: FeedVariables,
     signal: AbortSignal,
   ): AsyncGenerator<readonly Item[], void> {
     const { connection, coverage } = this.#api;
@@ -197,13 +208,21 @@ export class Subscriptions {
       if (!signal.aborted) connection.works(signal);
     };
     let wasRefused = false;
+    let isChecked = failIfExpired;
+    let recovery: typeof recover;
     for (let attempt = 0; ; ) {
       try {
         // Servers confirm a subscription before they ask a node, if at all. Without this read, each retry would count as the end of the outage.
         if (wasRefused) await this.#endOf(anyTopicOf(topics), undefined, signal);
         wasRefused = false;
+        if (recovery) {
+          const [items, token] = await recovery(signal);
+          recovery = undefined;
+          since = token;
+          yield items;
+        }
         const stream = this.#streams.read<{ event: Event }>(
-          query,
+          isChecked ? failingIfExpired(query) : query,
           { ...variables, newestPerKey, since },
           signal,
           onConnected,
@@ -215,8 +234,13 @@ export class Subscriptions {
           yield results.map(({ event }) => itemOf(event));
         }
       } catch (error) {
-        if (signal.aborted || !(error instanceof GrapevineError) || !error.retryable) throw error;
-        connection.fails(signal, error);
+        if (signal.aborted || !(error instanceof GrapevineError)) throw error;
+        const isOldServer: boolean | undefined = isChecked && unknownDocument.includes(error.code);
+        isChecked = failIfExpired && !isOldServer;
+        if (isOldServer) continue;
+        if (recover && error.code === 'HISTORY_EXPIRED') recovery = recover;
+        else if (error.retryable) connection.fails(signal, error);
+        else throw error;
         wasRefused = error.code !== 'CONNECTION_FAILED';
         await (wasRefused ? pause(pauseMs(attempt++, error), signal) : this.#streams.reconnected(signal));
       }

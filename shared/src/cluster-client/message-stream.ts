@@ -2,6 +2,7 @@ import type { Readable } from 'node:stream';
 import { ZodError } from 'zod';
 import { compiledIfBusy } from '../contracts/compiled-schema.ts';
 import { encodeRequest } from '../contracts/encode-request.ts';
+import { expiredEvent } from '../contracts/expired-history.ts';
 import { tokenSchema } from '../contracts/identifiers.ts';
 import type { RequestOf } from '../contracts/operations.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
@@ -19,6 +20,8 @@ export interface EventFormat<Event> {
   readonly event: string;
   readonly streamQuery: RequestOf<'stream'>;
   readonly decode: (token: string, data: unknown) => Event;
+  /** Called before the stream skips events that have expired. `present` covers everything that its node has. */
+  readonly onExpired?: (present: string) => void;
 }
 
 /** The pause after every node failed. Without it, all streams of a process would reconnect at the same moment. */
@@ -83,10 +86,12 @@ export async function openSomewhere(
 export async function* eventsIn<Event>(
   calls: ClusterCalls,
   body: Readable,
-  { event: name, decode }: EventFormat<Event>,
+  { event: name, decode, onExpired }: EventFormat<Event>,
 ): AsyncGenerator<readonly Event[], void> {
   try {
     for await (const batch of eventBatches(body)) {
+      const expired = batch.find(({ event }) => event === expiredEvent);
+      if (expired !== undefined) onExpired?.(tokenSchema.parse(JSON.parse(expired.data)));
       yield batch
         .filter(({ event }) => event === name)
         .map(({ id, data }) => decode(compiledIfBusy(tokenSchema).parse(id), JSON.parse(data)));

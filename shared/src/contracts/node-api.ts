@@ -1,9 +1,11 @@
 /**
  * The node's internal HTTP API (`/v1`). Nodes validate requests with these schemas, and the cluster client validates responses.
  */
+
 import { z } from 'zod';
 import { boundedList } from './bounded-list.ts';
 import { expected } from './expected.ts';
+import { historyKinds } from './expired-history.ts';
 import { hashSchema, hlcSchema, originSchema, sizeSchema, tokenSchema } from './identifiers.ts';
 import { limits } from './limits.ts';
 import { messageSchema } from './message.ts';
@@ -256,6 +258,8 @@ export const stateWaitMs = 5_000;
 export const syncResponseSchema = z.object({
   items: z.array(messageSchema),
   erased: z.array(erasedMessageSchema).optional(),
+  /** What retention may have removed after `since`. Absent if nothing, and from nodes before release 0.4.0. */
+  expired: z.array(z.enum(historyKinds)).optional(),
   token: tokenSchema,
   more: z.boolean(),
 });

@@ -229,6 +229,12 @@ export const catalogue = {
     remedy: 'If it was removed, stop its workers or define it again: it then starts as a new group.',
     retryable: false,
   },
+  HISTORY_EXPIRED: {
+    status: 410,
+    title: 'The token is older than what is retained',
+    remedy: 'Drop your copy, read the state or the pages again, and follow from the new token.',
+    retryable: false,
+  },
   ERASED: {
     status: 410,
     title: 'This message has been erased',

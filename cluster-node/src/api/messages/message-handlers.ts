@@ -1,4 +1,5 @@
 import { encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
+import type { HistoryKind } from '@grapevine/shared/contracts/expired-history.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { namedTopics, parseSelection, selects, selectsTopic } from '@grapevine/shared/contracts/selection.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
@@ -51,8 +52,10 @@ export function messageHandlers(
       const selection = parseSelection(query.topics ?? ['*'], query.filter);
       const topics = new Set(namedTopics(selection));
       const isWanted = (entry: LocalEntry): boolean => selects(selection, entry);
+      const access = topicAccess(identity, 'messages:read').within(selection.topics);
+      const kinds = query.since === undefined ? [] : kindsOf({ newestPerKey, erasures });
       // Views without other topics can skip them by the index.
-      const views = readableViews(service.views, topicAccess(identity, 'messages:read').within(selection.topics));
+      const views = readableViews(service.views, access);
       if (newestPerKey) await awaitPlace(service, since);
       for (let most = limit; ; ) {
         const { items, vector, more } = newestPerKey
@@ -64,10 +67,12 @@ export function messageHandlers(
           most = fitting;
           continue;
         }
+        const expired = kinds.filter((kind) => service.views.hasExpired(since, kind, access));
         return {
           items: messages,
           token: encodeToken(vector),
           more,
+          ...(expired.length > 0 && { expired }),
           ...(erasures && {
             erased: views.erasures(since, vector, topics).filter(({ topic }) => selectsTopic(selection, topic)),
           }),
@@ -75,6 +80,11 @@ export function messageHandlers(
       }
     },
   };
+}
+
+function kindsOf({ newestPerKey, erasures }: Record<'newestPerKey' | 'erasures', boolean>): HistoryKind[] {
+  const ofMessages = newestPerKey ? 'states' : 'messages';
+  return erasures ? [ofMessages, 'erasures'] : [ofMessages];
 }
 
 function requireMessage(views: ReadableViews, node: string, id: string): StoredEntry {

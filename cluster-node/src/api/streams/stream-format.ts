@@ -1,5 +1,7 @@
 /** The text of `/v1/stream`, a `text/event-stream` (WHATWG HTML, section 9.2). */
+
 import { GrowingToken, type Vector } from '@grapevine/shared/contracts/consistency-token.ts';
+import { expiredEvent } from '@grapevine/shared/contracts/expired-history.ts';
 import type { ErasedMessage } from '@grapevine/shared/contracts/node-api.ts';
 import { messageJson } from '../../storage/views/message-json.ts';
 import type { CompleteEntry } from '../../storage/views/stored-entry.ts';
@@ -52,6 +54,11 @@ export function erasureParts(erased: readonly ErasedMessage[], since: string, to
   return content === '' ? [] : [{ content, token }];
 }
 
-function event(name: string, id: string, data: object): string {
+/** Tells the reader at `since` that it has missed something. `present` covers everything that the node has. */
+export function expiredPart(since: string, present: string): StreamPart {
+  return { content: event(expiredEvent, since, present), token: since };
+}
+
+function event(name: string, id: string, data: object | string): string {
   return `event: ${name}\nid: ${id}\ndata: ${JSON.stringify(data)}\n\n`;
 }

@@ -8,7 +8,7 @@ import { DataDamage } from '../../storage/store/damage.ts';
 import { type ReadableViews, readableViews } from '../../storage/views/readable-views.ts';
 import type { CompleteEntry, StoredEntry } from '../../storage/views/stored-entry.ts';
 import { EventStream, type StreamContent, type StreamPage } from './event-stream.ts';
-import { erasureParts, messageParts } from './stream-format.ts';
+import { erasureParts, expiredPart, messageParts } from './stream-format.ts';
 
 /**
  * Number of entries that are read in one round for all streams together, and for each of them. A round of short messages takes a few
@@ -133,13 +133,22 @@ export class StreamHub {
    */
   #tryRead(stream: EventStream, items: number): StreamPage | undefined {
     try {
-      return this.#read(stream, items);
+      const page = this.#read(stream, items);
+      if (page === undefined || !this.#hasExpired(stream)) return page;
+      const present = encodeToken(this.#service.views.vector());
+      return { ...page, parts: [expiredPart(stream.token, present), ...page.parts] };
     } catch (error) {
       if (!(error instanceof DataDamage)) throw error;
       this.#service.suspect(error);
       this.#end(stream);
       return undefined;
     }
+  }
+
+  #hasExpired({ vector, topic, access, ofErasures, newestPerKey }: EventStream): boolean {
+    const ofMessages = newestPerKey ? 'states' : 'messages';
+    const topics = topic === undefined ? access : access.within([topic]);
+    return this.#service.views.hasExpired(vector, ofErasures ? 'erasures' : ofMessages, topics);
   }
 
   #end(stream: EventStream): void {

@@ -1,4 +1,5 @@
 /** Removes the newest entries of a log. A node does so only when it replaces its branch of a forked log. */
+
 import { hashesInTile, leavesOfTile, tileLevels, tileWidth } from '@grapevine/shared/merkle/tiles.ts';
 import { hashLength, type TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { Segment } from '../../replication/wire/segment.ts';
@@ -11,6 +12,7 @@ import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import { originKey, seqKey, tileKey, tileOfKey } from '../../storage/store/keys.ts';
 import { segmentAt } from '../../storage/store/stored-log.ts';
 import { eraseEntries } from '../../storage/views/erasure.ts';
+import { lowerHorizons } from '../../storage/views/horizons.ts';
 
 /** Bytes of segments removed in one step. Commits wait for some milliseconds meanwhile. */
 const stepBytes = 128 * 1024;
@@ -43,6 +45,7 @@ export function cutLog(batch: Batch, indexes: Indexes, hash: TreeHash, origin: s
   }
   cutTiles(batch, origin, end);
   lowerAgeCursors(batch, origin, end);
+  lowerHorizons(batch, origin, end);
   // Lookups ignore index records of removed entries. The flush makes a restart read the log from here on.
   indexes.flush(batch);
   return end > size;

@@ -15,6 +15,11 @@ export function noteRemains(batch: Batch, origin: string, seq: number): void {
   batch.put('meta', Buffer.concat([prefix, seqKey(origin, seq)]), new Uint8Array(0));
 }
 
+/** Whether `noteRemains` was called for an entry since the last wipe. */
+export function hasRemains(reader: KeyValueReader, origin: string, seq: number): boolean {
+  return reader.get('meta', Buffer.concat([prefix, seqKey(origin, seq)])) !== undefined;
+}
+
 /** Where the texts were, in both tables that contain texts. */
 export function remains(reader: KeyValueReader): Place[] {
   return Array.from(reader.range('meta', { from: prefix, to: afterPrefix(prefix) }), ([key]) =>

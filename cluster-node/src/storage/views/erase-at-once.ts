@@ -71,8 +71,9 @@ function erase({ batch, indexes, hash }: ErasureParts, { origin, seq }: Pick<Loc
   if (segment === undefined || entryIn(segment, seq) === undefined) return;
   // Partial changes to a damaged segment must not be written.
   const own = new Batch(batch);
-  eraseEntries(own, indexes, hash, segment, [seq]);
+  // The note comes first: it tells the horizons that the message has not expired.
   noteRemains(own, origin, seq);
+  eraseEntries(own, indexes, hash, segment, [seq]);
   for (const change of own.changes()) batch.add(change);
 }
 

@@ -1,4 +1,5 @@
 /** Erases message bodies. Their hashes stay, and the views are updated to match the remaining messages. */
+
 import { equalBytes, toHex } from '@grapevine/shared/log/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
 import { isInternalTopic, resultsTopic } from '@grapevine/shared/log/internal-topics.ts';
@@ -13,6 +14,7 @@ import { damaged, unlessDamaged } from '../store/damage.ts';
 import type { Indexes } from '../store/indexes.ts';
 import { everything, postingKey, seqKey, seqOfKey, topicOfKey } from '../store/keys.ts';
 import { entryIn, segmentAt, treeOf } from '../store/stored-log.ts';
+import { noteExpired, noteUnseen } from './horizons.ts';
 import { postedBytes, postedRecords } from './postings.ts';
 import { settleKey } from './projection.ts';
 import { Posting, postingOf, postingPlaceOf, removeFromPosting } from './topic-postings.ts';
@@ -61,6 +63,7 @@ export function eraseEntries(
       continue;
     }
     postingOf(postings, topic).add(seq - firstSeq, leafHash, bytes);
+    noteExpired(batch, entry);
     removeFromState(batch, entry);
     if (idempotencyKey !== undefined) freed.push({ author, key: idempotencyKey });
   }
@@ -105,6 +108,7 @@ export function forgetErased(batch: Batch, indexes: Indexes, segment: Segment): 
   for (const record of segment.records.keys())
     if (isLost(record)) batch.delete('hidden', seqKey(origin, firstSeq + record));
   if (!lostAny) return;
+  noteUnseen(batch, segment);
   for (const [key] of [...batch.range('hidden', everything)]) {
     const [owner, seq] = [toHex(key.subarray(0, originLength)), seqOfKey(key)];
     const hidden = unlessDamaged(() => {

@@ -11,6 +11,7 @@ import { hashOfKey, type Indexes } from '../store/indexes.ts';
 import { seqKey } from '../store/keys.ts';
 import type { CheckedSegment } from '../store/log-store.ts';
 import { carriersOf, type FoundEntry, firstOf, isHidden } from './duplicates.ts';
+import { noteUnseen } from './horizons.ts';
 import { compareMessages } from './postings.ts';
 import {
   addPosting,
@@ -30,6 +31,7 @@ import { addToState, removeFromState } from './topic-state.ts';
  */
 export function projectSegment(batch: Batch, indexes: Indexes, checked: CheckedSegment, ordinal: number): void {
   const { segment, entries, leafHashes } = checked;
+  noteUnseen(batch, segment);
   const postings = new Map<string, Posting>();
   entries.forEach((entry, i) => {
     const id = hashAt(leafHashes, i);

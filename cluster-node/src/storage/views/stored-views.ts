@@ -15,6 +15,7 @@ import type { Change, KeyValueReader } from '../store/key-value.ts';
 import { firstKey, lastKey, postingKey, seqKey, seqOfKey, successor, topicKey, topicOfKey } from '../store/keys.ts';
 import { treeOf } from '../store/stored-log.ts';
 import { carriersOf, ownerOf, rethrow } from './duplicates.ts';
+import { isBehindHorizon } from './horizons.ts';
 import { locate } from './locate.ts';
 import { LogSearch } from './log-search.ts';
 import { FilterScan, nearer, timeBounds, upTo } from './message-filter.ts';
@@ -206,6 +207,15 @@ export class StoredViews implements Views {
     const isWantedState = (entry: LocalEntry): boolean =>
       (isWanted?.(entry) ?? true) && isNewestOfKey(this.#reader, entry);
     return this.since(since, topics, limit, access, isWantedState);
+  }
+
+  hasExpired(...[since, kind, topics]: Parameters<Views['hasExpired']>): boolean {
+    const short = this.#closedLogs.withNewest(since);
+    const readTo = this.#readTo(short ?? this.expand(since), short !== undefined);
+    return (short === undefined ? this.#heads.all() : this.#heads.open()).some(({ origin, size }) => {
+      const read = { origin, size: readTo(origin) };
+      return read.size < size && isBehindHorizon(this.#reader, read, kind, topics);
+    });
   }
 
   /** The entries after `since` that `wantedIn` selects by their sequence numbers, in the segments that `search` visits. */

@@ -1,5 +1,6 @@
 import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
 import type { TopicPosition } from '@grapevine/shared/contracts/cursor.ts';
+import type { HistoryKind } from '@grapevine/shared/contracts/expired-history.ts';
 import type { MessageCount } from '@grapevine/shared/contracts/message-count.ts';
 import type { ErasedMessage, Topic } from '@grapevine/shared/contracts/node-api.ts';
 import type { TopicAccess } from '@grapevine/shared/identity/topic-access.ts';
@@ -99,6 +100,8 @@ export interface Views {
     access?: TopicAccess,
     isWanted?: (entry: LocalEntry) => boolean,
   ): { items: StoredEntry[]; vector: Vector; more: boolean };
+  /** Whether retention may have removed something that a reader of `topics` would have got after `since`. */
+  hasExpired(since: Vector, kind: HistoryKind, topics: TopicAccess): boolean;
   /** Number of messages of all origins. */
   count(): number;
   /** Messages whose erasure was requested in the entries that `until` covers and `since` does not. `topics` and `access` are as for `since`. */

@@ -1,6 +1,8 @@
 /** What differs between the feeds of messages, of states and of erasures. */
+
 import { compiledIfBusy } from '../../contracts/compiled-schema.ts';
 import { covers, decodeToken, GrowingToken, type Vector } from '../../contracts/consistency-token.ts';
+import type { HistoryKind } from '../../contracts/expired-history.ts';
 import { limits } from '../../contracts/limits.ts';
 import { type Message, messageSchema } from '../../contracts/message.ts';
 import { type MessageFilter, passesFilter } from '../../contracts/message-filter.ts';
@@ -9,7 +11,7 @@ import type { EventFormat } from '../message-stream.ts';
 import type { ErasureEvent, FeedEvent, MessageEvent } from './subscription.ts';
 
 export interface FeedKind<Event extends FeedEvent> extends EventFormat<Event> {
-  readonly name: 'messages' | 'states' | 'erasures';
+  readonly name: HistoryKind;
   /** What a `sync` needs to return these events. */
   readonly syncQuery: { readonly erasures?: boolean; readonly newestPerKey?: boolean };
   /** The events in the response to a `sync` from `since`. */

@@ -1,4 +1,5 @@
 import { covers, decodeToken, encodeToken } from '../../contracts/consistency-token.ts';
+import { historyExpired } from '../../contracts/expired-history.ts';
 import { stateWaitMs } from '../../contracts/node-api.ts';
 import { GrapevineError, toGrapevineError } from '../../errors/grapevine-error.ts';
 import type { Identity } from '../../identity/identity.ts';
@@ -28,6 +29,8 @@ interface Run<Event extends FeedEvent> {
   readonly ended: AbortController;
   /** Undefined until a node has said where the run starts. */
   position: FeedPosition<Event> | undefined;
+  /** Whether events have expired before the run got them. */
+  hasSkipped: boolean;
 }
 
 /** The events of some topics that arrive during a read. Its subscribers get them when they join. */
@@ -77,6 +80,7 @@ export class Feed<Event extends FeedEvent> {
     this.#subscribers.add(subscriber);
     clearTimeout(this.#linger);
     if (this.#run === undefined) void this.#follow();
+    else if (this.#run.hasSkipped && subscriber.failIfExpired) this.#restart();
     queueMicrotask(() => this.#catchUp(subscriber));
     return new FeedSubscription(this, subscriber);
   }
@@ -119,20 +123,21 @@ export class Feed<Event extends FeedEvent> {
     this.#run = undefined;
   }
 
-  async #follow(): Promise<void> {
+  async #follow(from?: string): Promise<void> {
     const { source } = this.#ports;
-    const run: Run<Event> = { ended: new AbortController(), position: undefined };
+    const run: Run<Event> = { ended: new AbortController(), position: undefined, hasSkipped: false };
     const { signal } = run.ended;
     this.#run = run;
     try {
-      const position = new FeedPosition(this.#kind, await source.currentToken());
+      const position = new FeedPosition(this.#kind, from ?? (await source.currentToken()));
       if (signal.aborted) return;
       run.position = position;
       for (const subscriber of this.#starting) {
         this.#starting.delete(subscriber);
         this.#catchUp(subscriber);
       }
-      for await (const events of source.follow(this.#kind, position.token, signal)) {
+      const format = { ...this.#kind, onExpired: (present: string) => this.#skipped(run, present) };
+      for await (const events of source.follow(format, position.token, signal)) {
         if (!signal.aborted) this.#distribute(events, position);
       }
     } catch (error) {
@@ -140,15 +145,22 @@ export class Feed<Event extends FeedEvent> {
     }
   }
 
+  /** Only a read tells each subscriber whether its own topics are affected. That is spared while none wants to know. */
+  #skipped(run: Run<Event>, present: string): void {
+    if (run !== this.#run || run.hasSkipped) return;
+    run.hasSkipped = true;
+    if (this.#subscribers.values().some(({ failIfExpired }) => failIfExpired)) this.#restart(present);
+  }
+
   /** Starts from what nodes have now. The feed may have passed entries that were lost with a node, and no read can catch up with those. */
-  #restart(): void {
+  #restart(from?: string): void {
     for (const subscriber of this.#subscribers) {
       if (subscriber.state !== 'live') continue;
       this.#leave(subscriber, 'behind', this.tokenOf(subscriber));
       this.#starting.add(subscriber);
     }
     this.#endRun();
-    if (this.#subscribers.size > 0) void this.#follow();
+    if (this.#subscribers.size > 0) void this.#follow(from);
   }
 
   #distribute(events: readonly Event[], position: FeedPosition<Event>): void {
@@ -307,8 +319,13 @@ export class Feed<Event extends FeedEvent> {
   }
 
   /** Returns whether the reader wants more. */
-  #deliverPage(reader: Subscriber<Event>, { events, token, nextSize }: Page<Event>): boolean {
+  #deliverPage(reader: Subscriber<Event>, { events, token, nextSize, hasExpired }: Page<Event>): boolean {
     if (!isBehind(reader)) return false;
+    if (hasExpired && reader.failIfExpired) {
+      this.close(reader);
+      reader.sink.fail(historyExpired());
+      return false;
+    }
     reader.token = token;
     reader.pageSize = nextSize;
     const selected = this.#selected(reader, events);

@@ -14,11 +14,18 @@ function start(t, maxSubscriptions = undefined) {
   const cluster = new ModelCluster(new SeededRandom(1), 1);
   const feeds = new Feeds({ source: cluster, clock: { monotonicMs: () => 0 }, maxSubscriptions });
   t.after(() => feeds.stop());
-  const subscribe = (topic, { since = cluster.tokenOfAnyNode(), subject = 'ada', wantsMore = true } = {}) => {
+  const subscribe = (
+    topic,
+    { since = cluster.tokenOfAnyNode(), subject = 'ada', wantsMore = true, ...options } = {},
+  ) => {
     const events = [];
     const errors = [];
     const sink = { deliver: (more) => events.push(...more) > 0 && wantsMore, fail: ({ code }) => errors.push(code) };
-    const subscription = feeds.messages({ subject, scopes: ['messages:read'] }, { topics: [topic], since }, sink);
+    const subscription = feeds.messages(
+      { subject, scopes: ['messages:read'] },
+      { topics: [topic], since, ...options },
+      sink,
+    );
     return { events, errors, subscription };
   };
   const run = async (steps = 50) => {
@@ -135,4 +142,50 @@ test('refuses subscriptions above the limit, with an invalid token, and after th
   subscribe('b');
   feeds.stop();
   assert.throws(() => subscribe('c'), { code: 'UNAVAILABLE' });
+});
+
+/** Lets reads of the topic `brief` report expired messages. `skip` does so in the newest stream. */
+function withExpiry(t, cluster) {
+  const sync = cluster.sync.bind(cluster);
+  t.mock.method(cluster, 'sync', async (identity, request) => ({
+    ...(await sync(identity, request)),
+    expired: request.topics.includes('brief') ? ['messages'] : ['states'],
+  }));
+  const follow = t.mock.method(cluster, 'follow').mock;
+  const skip = () => {
+    cluster.publish({ topic: 'other' });
+    follow.calls.at(-1).arguments[0].onExpired(cluster.tokenOfAnyNode());
+  };
+  return { follow, skip };
+}
+
+test('when the feed skips expired messages, only those subscribers fail that ask for it and are affected', async (t) => {
+  const { cluster, feeds, subscribe, run } = start(t);
+  const { skip } = withExpiry(t, cluster);
+  const all = [
+    subscribe('brief', { failIfExpired: true }),
+    subscribe('brief'),
+    subscribe('kept', { failIfExpired: true }),
+  ];
+  await run();
+  skip();
+  await run();
+  assert.deepEqual(
+    all.map(({ errors }) => errors),
+    [['HISTORY_EXPIRED'], [], []],
+  );
+  assert.equal(feeds.counts().live, 2);
+});
+
+test('a feed that has skipped messages restarts only for a subscriber that wants to know', async (t) => {
+  const { cluster, subscribe, run } = start(t);
+  const { follow, skip } = withExpiry(t, cluster);
+  const since = subscribe('brief').subscription.token;
+  await run();
+  skip();
+  await run();
+  assert.equal(follow.callCount(), 1);
+  const { errors } = subscribe('brief', { since, failIfExpired: true });
+  await run();
+  assert.deepEqual(errors, ['HISTORY_EXPIRED']);
 });

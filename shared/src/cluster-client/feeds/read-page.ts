@@ -15,6 +15,8 @@ export interface Page<Event> {
   readonly events: readonly Event[];
   readonly token: string;
   readonly more: boolean;
+  /** Whether retention may have removed events that follow the subscriber's token. */
+  readonly hasExpired: boolean;
   /** The number of such messages that fit into a delivery. */
   readonly nextSize: number;
 }
@@ -43,6 +45,7 @@ export async function readPage<Event extends FeedEvent>(
     events,
     token: cut?.token ?? response.token,
     more: cut !== undefined || response.more,
+    hasExpired: response.expired?.includes(kind.name) === true,
     nextSize: Math.min(limits.pageSize, fitting),
   };
 }

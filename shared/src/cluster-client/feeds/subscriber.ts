@@ -15,6 +15,7 @@ export interface Subscriber<Event> {
   /** The topics that it has selected and may read. */
   readonly topics: TopicAccess;
   readonly sink: Sink<Event>;
+  readonly failIfExpired: boolean;
   state: SubscriberState | 'closed';
   /**
    * Covers what it has received. A live subscriber also has everything up to the feed's position, and needs this token only while it is ahead
@@ -38,6 +39,7 @@ export function subscriberOf<Event>(
     selection: request,
     topics: topicAccess(identity, 'messages:read').within(request.topics),
     sink,
+    failIfExpired: request.failIfExpired === true,
     state: 'behind',
     token: request.since,
     isAhead: false,

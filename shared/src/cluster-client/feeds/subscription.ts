@@ -24,6 +24,8 @@ export interface ErasureEvent extends FeedEvent, ErasedMessage {
 export interface SubscriptionRequest extends Selection {
   /** The consistency token to continue from. */
   readonly since: string;
+  /** Fail with `HISTORY_EXPIRED` instead of skipping events that retention has removed. */
+  readonly failIfExpired?: boolean | undefined;
 }
 
 /** Receives the events of a subscription. It is never called from within a method of the subscription, or from the call that starts it. */

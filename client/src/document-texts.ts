@@ -1,0 +1,66 @@
+/** The members of `documents`. They are exports of their own, so that bundlers can shorten their names. */
+
+import {
+  jobFields,
+  messageAddedOf,
+  pageArguments,
+  pageOf,
+  pageVariables,
+  placedFields,
+  revocationFields,
+  selectedMessageAddedOf,
+} from './document-parts.ts';
+import { messageFields } from './message.ts';
+
+/** Shows whether the server can be reached and accepts the token. */
+export const ping = '{ __typename }';
+
+export const page = `query (${pageVariables}) { messages(${pageArguments}) { ${pageOf(messageFields)} } }`;
+/** The argument `filter` adds to the cost of a query, even without a value. */
+export const filteredPage = `query (${pageVariables}, $filter: MessageFilter) {
+  messages(${pageArguments}, filter: $filter) { ${pageOf(placedFields)} } }`;
+
+export const count = `query ($topic: String!, $after: String, $since: String, $consistencyToken: String) {
+  messageCount(topic: $topic, after: $after, since: $since, consistencyToken: $consistencyToken) { count exact } }`;
+
+export const placedMessage = `query ($id: ID!) { message(id: $id) { ${placedFields} } }`;
+
+export const revoke = `mutation ($subject: String, $token: String, $tokenId: String, $issuedUntil: DateTime, $expiresAt: DateTime) {
+  revoke(subject: $subject, token: $token, tokenId: $tokenId, issuedUntil: $issuedUntil, expiresAt: $expiresAt) {
+    revocation { ${revocationFields} } heldBy } }`;
+export const revocations = `query ($id: String) { revocations(id: $id) { items { ${revocationFields} } total } }`;
+export const erase =
+  'mutation ($id: ID!, $acks: Int) { eraseMessage(id: $id, acks: $acks) { heldBy consistencyToken } }';
+
+/** The position at which a subscription to new messages starts. */
+export const present = `query ($topic: String!, $consistencyToken: String) {
+  messages(topic: $topic, last: 1, consistencyToken: $consistencyToken) { consistencyToken } }`;
+
+export const topics = `query ($after: String) {
+  topics(first: 100, after: $after) { edges { cursor node { name } } pageInfo { hasNextPage } } }`;
+
+export const proof = `query ($id: ID!) { inclusionProof(id: $id) {
+  id origin seq treeSize path entry head { origin size root hlc publicKey signature } } }`;
+
+export const messageAdded = messageAddedOf(messageFields);
+export const selectedMessageAdded = selectedMessageAddedOf(messageFields);
+
+export const messageErased = `subscription ($topic: String!, $since: String) {
+  event: messageErased(topic: $topic, since: $since) { id consistencyToken } }`;
+export const selectedMessageErased = `subscription ($topics: [String!], $since: String) {
+  event: messageErased(topics: $topics, since: $since) { id consistencyToken } }`;
+
+export const cancelJob =
+  'mutation CancelJob($group: String!, $id: ID!) { cancelJob(group: $group, id: $id) { state } }';
+export const job = `query ($group: String!, $id: ID!) { job(group: $group, id: $id) { ${jobFields} } }`;
+export const jobUpdates = `subscription ($group: String!, $ids: [ID!]!) {
+  event: jobUpdates(group: $group, ids: $ids) { ${jobFields} } }`;
+
+export const signal = 'mutation ($topic: String!, $body: JSON) { signal(topic: $topic, body: $body) }';
+export const signals = 'subscription ($topic: String!) { event: signals(topic: $topic) { topic author body } }';
+
+export const join = `subscription ($topic: String!, $session: String!, $state: JSON) {
+  event: join(topic: $topic, session: $session, state: $state) { id } }`;
+
+export const presenceChanged = `subscription ($topic: String!) {
+  event: presenceChanged(topic: $topic) { joined { id author state } updated { id author state } left count } }`;
