@@ -48,6 +48,7 @@ export type ErrorCode =
   | 'NOT_FOUND'
   | 'ERASED'
   | 'HISTORY_EXPIRED'
+  | 'PRUNED'
   | 'PAYLOAD_TOO_LARGE'
   | (string & {});
 
