@@ -13,6 +13,7 @@ import { originKey, seqKey, tileKey } from '../store/keys.ts';
 import type { CheckedSegment } from '../store/log-store.ts';
 import { gapAt } from '../store/stored-log.ts';
 import { writeNodes } from '../store/tree-changes.ts';
+import { noteUnseen } from './horizons.ts';
 import { projectSegment } from './projection.ts';
 
 /**
@@ -33,6 +34,7 @@ export function appendSegment(batch: Batch, indexes: Indexes, checked: CheckedSe
   if (isGap(segment)) {
     writeNodes(batch, origin, nodes);
     storeGap(batch, segment);
+    noteUnseen(batch, segment);
     return;
   }
   // A peer sends a segment without its bodies if the archive has lost them.

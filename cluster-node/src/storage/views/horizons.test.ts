@@ -11,6 +11,7 @@ import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
 import { StreamHub } from '../../api/streams/stream-hub.ts';
 import { cutLog } from '../../integrity/forks/cut-log.ts';
 import { nodeTreeHash as hash } from '../../replication/crypto/node-tree-hash.ts';
+import { gapOf, treeAfterGap } from '../../replication/wire/gap.ts';
 import { afterPrefix, metaKey } from '../store/keys.ts';
 import { segmentFrom } from '../store/stored-log.ts';
 import { eraseEntries } from './erasure.ts';
@@ -75,6 +76,15 @@ test('an entry that arrives erased counts for every reader', async () => {
   const segment = segmentFrom(author.log.flushed, author.origin.id, 0);
   await log.commit([{ ...checked, segment, entries: checked.entries.with(0, undefined) }]);
   assert.deepEqual([missed(0, 'any'), missed(1, 'any')], [historyKinds, []]);
+});
+
+test('so does a gap', async () => {
+  const [author, { log, missed }] = [await openStore(), await openStore()];
+  const { head } = (await author.add({}, end)).segment;
+  const segment = gapOf(hash, author.log.tree(head.origin), 0, head);
+  await log.commit([{ segment, entries: [], leafHashes: new Uint8Array(), nodes: treeAfterGap(hash, segment).nodes }]);
+  await log.commit([await author.add({})]);
+  assert.deepEqual([missed(1, 'any'), missed(2, 'any')], [historyKinds, []]);
 });
 
 test('neither a cut nor damage leaves a horizon beyond the end of its log', async () => {
