@@ -19,7 +19,7 @@ before(async () => {
   // With a limit by size, the test decides when messages expire.
   const environment = { GRAPEVINE_NODE__RETENTION: JSON.stringify([{ topics: 'carts', maxBytes: 2 ** 21 }]) };
   const cluster = resources.adopt(await startCluster({ dataDir, single: true, environment }), stopCluster);
-  const client = resources.adopt(connect({ url: cluster.gateway, token: cluster.tokens.admin }), (one) => one.close());
+  const client = resources.adopt(connect({ url: cluster.gateway, token: cluster.tokens.operator }), (one) => one.close());
   await client.publish('carts', 'two lamps', { key: 'ended' });
   const [state, { consistencyToken: since }] = [await client.state('carts'), await client.messages('carts')];
   await client.publish('carts', '', { key: 'ended' });
@@ -48,7 +48,7 @@ test('so do subscriptions of the library and of services', async () => {
   await assert.rejects(client.subscribe('carts', { since, failIfExpired: true }).next(), { code: 'HISTORY_EXPIRED' });
   assert.equal((await client.subscribe('carts', { since, newestPerKey: true }).next()).value.key, 'new');
   const service = createClient(Messages, createConnectTransport({ baseUrl: cluster.gateway, httpVersion: '1.1' }));
-  const headers = { authorization: `Bearer ${cluster.tokens.admin}` };
+  const headers = { authorization: `Bearer ${cluster.tokens.operator}` };
   const responses = service.subscribe({ topic: 'carts', since, failIfExpired: true }, { headers });
   await assert.rejects(async () => {
     for await (const { message } of responses) if (message !== undefined) return;
