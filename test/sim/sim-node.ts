@@ -50,6 +50,10 @@ export class SimNode {
   seeds: readonly number[];
   /** Numbers of the cluster's keys in its key file, the sealing one first; read at the start. */
   keyFile: readonly number[] = [0];
+  /** Its settings for retention and pruning, if they differ from the cluster's; read at the start. */
+  rules: Partial<Pick<Settings, 'eraseAfterSeconds' | 'pruneAfterSeconds'>> = {};
+  /** The ids of the messages in its folder `set-aside`. */
+  readonly setAside = new Set<string>();
   /** While set, alters what the node sends before it is sealed. */
   alter: ((message: NodeMessage) => NodeMessage) | undefined;
   #signer: HeadSigner;

@@ -18,9 +18,13 @@ import type { PublishRequest } from '@grapevine/shared/contracts/publish.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
+import { createSweepers } from '../../cluster-node/src/start/start-sweepers.ts';
+import type { Pruning } from '../../cluster-node/src/storage/pruning/pruning.ts';
 import { clusterKeys } from './cluster-keys.ts';
+import type { Settings } from './plan/plan.ts';
 import { eraserOf, retentionOf, rulesOf, unheard } from './retention.ts';
 import type { Environment, SimNode } from './sim-node.ts';
+import { pruningOf } from './sim-pruning.ts';
 import { SimScrub } from './sim-scrub.ts';
 import { SimStream } from './sim-stream.ts';
 import { SimTransport } from './sim-transport.ts';
@@ -41,6 +45,8 @@ export class SimProcess {
   readonly replica: Replica;
   /** The latest catch-up stream that it opened. */
   stream: SimStream | undefined;
+  /** Undefined in a cluster that does not prune. */
+  pruning: Pruning | undefined;
   readonly #machine: SimNode;
   readonly #world: Environment;
   readonly #random: Random;
@@ -167,7 +173,7 @@ export class SimProcess {
   }
 
   #options(): ReplicaOptions {
-    const { settings } = this.#world;
+    const settings = { ...this.#world.settings, ...this.#machine.rules };
     const { name, index, signer, bootEpoch } = this.#machine;
     return {
       self: {
@@ -194,6 +200,7 @@ export class SimProcess {
       forgetAfterMs: settings.forgetAfterMs,
       queueBytes: settings.queueBytes,
       catchUpBytes: settings.catchUpBytes,
+      pruneAfterMs: settings.pruneAfterSeconds * 1_000 || undefined,
       smallestRetentionMs: rulesOf(settings).smallestAgeMs,
     };
   }
@@ -304,7 +311,7 @@ export class SimProcess {
   }
 
   #startUpkeep(store: IndexedLogStore): void {
-    const { settings } = this.#world;
+    const settings = { ...this.#world.settings, ...this.#machine.rules };
     const { clock } = this.#machine;
     const simulatedClock: Clock = {
       wallMs: () => clock.now().wallMs,
@@ -327,11 +334,33 @@ export class SimProcess {
     });
     const scrub = this.#scrubOf(store);
     if (settings.scrubs) this.#repeat(scrubEveryMs, () => scrub.pass());
+    if (this.#world.settings.pruneAfterSeconds > 0) this.#startPruning(settings, store, simulatedClock);
     if (settings.eraseAfterSeconds === 0) return;
     const retention = retentionOf(settings, store, simulatedClock);
     this.#repeat(eraseEveryMs, async () => {
       await retention.slice();
     });
+  }
+
+  #startPruning(settings: Settings, store: IndexedLogStore, clock: Clock): void {
+    const { situations } = this.#world;
+    const pruning = pruningOf(this.#machine, this.#world, { store, replica: this.replica, clock });
+    this.pruning = pruning;
+    this.#repeat(pruning.everyMs, async () => {
+      while (await pruning.prune());
+      if ((pruning.report()?.prunedEntries ?? 0) > 0) situations.reached('entries pruned');
+    });
+    this.#repeat(eraseEveryMs, async () => {
+      if (this.replica.overtaken.size > 0) situations.reached('log ended inside a gap');
+      await pruning.reconcile(new AbortController().signal).catch((error: unknown) => {
+        // Damage, an unreachable peer or one with other rules: the next call tries again.
+        if (!(error instanceof GrapevineError) || error.code === 'PRUNED') throw error;
+      });
+    });
+    if (settings.pruneAfterSeconds === 0) return;
+    const grace = { ms: settings.pruneAfterSeconds * 1_000, history: pruning };
+    const parts = { store, hash: nodeTreeHash, clock, logger: unheard, onDamage: () => undefined, grace };
+    for (const sweeper of createSweepers(parts, rulesOf(settings))) this.#repeat(eraseEveryMs, () => sweeper.run());
   }
 
   /** Repeats a task at intervals, even if the disk fails meanwhile. */

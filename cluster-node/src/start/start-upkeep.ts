@@ -30,7 +30,7 @@ export function startUpkeep(startup: Startup, data: NodeData, node: ClusterNode,
   const common = { store: store.log, hash: nodeTreeHash, clock: systemClock, logger, onDamage };
   runTask(startup, new Eraser({ ...common, erasures: store.erasures, wipe: store.wipe }));
   runTask(startup, new VersionEraser(node, store.erasedVersions, logger));
-  startSweepers(startup, data, node, queues, undefined);
+  startSweepers(startup, data, node, queues, node.pruning);
   runTask(startup, new Packer({ ...common, pack: store.pack }));
   const { closedLogs } = store.log;
   runTask(

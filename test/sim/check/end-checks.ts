@@ -4,9 +4,16 @@ import { nodeTreeHash } from '@grapevine/cluster-node/replication/crypto/node-tr
 import { decodeSegment } from '@grapevine/cluster-node/replication/wire/segment.ts';
 import type { StoredEntry } from '@grapevine/cluster-node/storage/views/stored-entry.ts';
 import type { Views } from '@grapevine/cluster-node/storage/views/views.ts';
-import { toHex } from '@grapevine/shared/log/bytes.ts';
+import { fromHex, toHex } from '@grapevine/shared/log/bytes.ts';
 import { hlcToHex } from '@grapevine/shared/log/hlc.ts';
+import { erasuresTopic } from '@grapevine/shared/log/internal-topics.ts';
 import { Frontier } from '@grapevine/shared/merkle/frontier.ts';
+import { emptyRoot } from '@grapevine/shared/merkle/tree-hash.ts';
+import { inclusionProof } from '@grapevine/shared/merkle/tree-reader.ts';
+import { verifyInclusion } from '@grapevine/shared/merkle/verify.ts';
+import { withSegment } from '../../../cluster-node/src/replication/core/grow-tree.ts';
+import { isAllErased, isGap, type Segment } from '../../../cluster-node/src/replication/wire/segment.ts';
+import { topicKey } from '../../../cluster-node/src/storage/store/keys.ts';
 import type { SimNode } from '../sim-node.ts';
 import type { World } from '../world.ts';
 import type { SetFullCounts } from './set-full.ts';
@@ -37,6 +44,7 @@ export function checkDisks(world: World): void {
   for (const node of world.nodes) {
     world.checker.requireAcknowledged(node, rebuild(node));
     requireSound(world, node);
+    if (world.settings.pruneAfterSeconds > 0) requireProofs(node);
   }
 }
 
@@ -62,13 +70,19 @@ export function hasErasedBodies({ nodes, clients }: World): boolean {
 }
 
 /** Reads a disk's raw entries, checks each tree's root against its head, and returns the ids by origin. */
-function rebuild(node: SimNode): Map<string, string[]> {
-  const ids = new Map<string, string[]>();
+function rebuild(node: SimNode): Map<string, (string | null)[]> {
+  const ids = new Map<string, (string | null)[]>();
   for (const head of node.disk.heads()) {
-    const frontier = new Frontier(nodeTreeHash);
-    const own: string[] = [];
+    let frontier = new Frontier(nodeTreeHash);
+    const own: (string | null)[] = [];
     for (const bytes of node.disk.segments(head.origin)) {
-      for (const record of decodeSegment(bytes).records) {
+      const segment = decodeSegment(bytes);
+      if (isGap(segment)) {
+        frontier =
+          withSegment(nodeTreeHash, frontier, { segment, leafHashes: new Uint8Array(0) })?.frontier ?? frontier;
+        while (own.length < frontier.size) own.push(null);
+      }
+      for (const record of segment.records) {
         const leaf = record.kind === 'entry' ? nodeTreeHash.leaf(record.bytes) : record.leafHash;
         frontier.append(leaf);
         own.push(toHex(leaf));
@@ -80,6 +94,29 @@ function rebuild(node: SimNode): Map<string, string[]> {
     ids.set(head.origin, own);
   }
   return ids;
+}
+
+/** Whether nothing is left to prune: no segment without a message, no two gaps in a row, no record of an erasure. */
+export function isAllPruned({ disk, process }: SimNode): boolean {
+  const isLeft = (segment: Segment, i: number, log: readonly Segment[]): boolean =>
+    isGap(segment) ? isGap(log[i + 1]) : isAllErased(segment);
+  if (process?.pruning?.state().isReconciled !== true) return false;
+  if (disk.data?.get('topics', topicKey(erasuresTopic)) !== undefined) return false;
+  return !disk.heads().some(({ origin }) => disk.segments(origin).map(decodeSegment).some(isLeft));
+}
+
+function requireProofs({ name, disk }: SimNode): void {
+  const { views } = disk;
+  const heads = new Map(disk.heads().map((head) => [head.origin, head]));
+  for (const { id, entry } of views?.topics(maxTopics).flatMap((topic) => pagesOf(views, topic.name, 'forward')) ??
+    []) {
+    const { origin, seq: index } = entry;
+    const { size = 0, root = emptyRoot() } = heads.get(origin) ?? {};
+    const path = inclusionProof(disk.log.tree(origin), nodeTreeHash, index, size);
+    const isProven = verifyInclusion({ hash: nodeTreeHash, leafHash: fromHex(id), index, size, path, root });
+    if (isProven && views?.locate(id)?.seq === index) continue;
+    throw new SafetyViolation('C15', `${name} cannot prove ${origin}:${index}`);
+  }
 }
 
 function requireSound(world: World, node: SimNode): void {

@@ -5,7 +5,7 @@
  * "pruning on", "pruning block …", "pruning queue …"    see erased-blocks.ts
  * "pruning missed", "pruning comparing"                 see missed-entries.ts
  * "pruning member …"                                    see roster.ts
- * "pruning dead"                                        see index-compaction.ts
+ * "pruning dead"                                        see dead-records.ts
  * ```
  */
 import { ByteReader, ByteWriter } from '@grapevine/shared/log/bytes.ts';

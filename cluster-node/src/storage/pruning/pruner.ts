@@ -8,8 +8,8 @@ import type { DataDamage } from '../store/damage.ts';
 import { firstKey, lastKey, seqKey, seqOfKey } from '../store/keys.ts';
 import type { LogStore } from '../store/log-store.ts';
 import type { CommonHistory } from './common-history.ts';
+import { dropDeadRecords } from './dead-records.ts';
 import { dequeue, firstErasedBlock, isQueued, noteErasure, requeue, setPruning } from './erased-blocks.ts';
-import { compactIndexes } from './index-compaction.ts';
 import { pruneBlock } from './prune-block.ts';
 
 export interface PrunerParts {
@@ -54,7 +54,7 @@ export class Pruner {
     this.#unqueued = unqueued;
     this.prunedEntries += entries;
     for (const damage of slice.damage) onDamage(damage);
-    return slice.isFull || (await store.maintain(compactIndexes));
+    return slice.isFull || (await store.maintain(dropDeadRecords));
   }
 
   #pruneDue(slice: Slice, mayPrune: boolean): number {

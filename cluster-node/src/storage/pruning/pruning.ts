@@ -1,4 +1,5 @@
 import { encodeToken, type Vector } from '@grapevine/shared/contracts/consistency-token.ts';
+import type { PruningReport } from '@grapevine/shared/contracts/node-space.ts';
 import type { Holdings, PruningState } from '@grapevine/shared/contracts/pruning-api.ts';
 import { toHex } from '@grapevine/shared/log/bytes.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
@@ -30,10 +31,7 @@ export interface PruningParts
 }
 
 /** A member because of which this node prunes less than it could. */
-export interface Obstacle {
-  readonly node: string;
-  readonly reason: 'behind' | 'unreachable' | 'earlier-release' | 'other-rules' | 'forked';
-}
+type Obstacle = PruningReport['heldUpBy'][number];
 
 /** Limits of the time between two roll calls, in milliseconds. Each costs one request to every member. */
 const rollCallMs = { min: 500, max: 60_000 };
@@ -90,7 +88,7 @@ export class Pruning implements CommonHistory {
   }
 
   /** For operators. Undefined if this node does not prune. */
-  report() {
+  report(): PruningReport | undefined {
     const { afterSeconds } = this.#parts;
     const { prunedEntries } = this.#pruner;
     return afterSeconds === undefined ? undefined : { afterSeconds, prunedEntries, heldUpBy: [...this.#obstacles] };

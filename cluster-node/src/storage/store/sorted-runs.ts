@@ -8,7 +8,7 @@
  * invariants:
  *
  * - S1: the records of a run are strictly ascending, also across its chunks.
- * - S2: all input records up to the output's last record are in the output too, unless a compaction left them out.
+ * - S2: all input records up to the output's last record are in the output too, unless a full merge left them out.
  */
 
 import { equalBytes } from '@grapevine/shared/log/bytes.ts';
@@ -25,7 +25,7 @@ import {
   recordBytes,
   roughOrderOf,
 } from './place-record.ts';
-import { compacting, type Manifest, readManifest, type SortedRun, writeManifest } from './run-manifest.ts';
+import { fullMergeLevel, type Manifest, readManifest, type SortedRun, writeManifest } from './run-manifest.ts';
 import { readChunk, recordsPerChunk } from './run-search.ts';
 
 /**
@@ -52,7 +52,7 @@ export function addRun(batch: Batch, index: number, sorted: Uint8Array): void {
  */
 export function mergeRuns(batch: Batch, index: number, budget: number): void {
   let manifest = readManifest(batch, index);
-  const levels = 1 + Math.max(0, ...manifest.runs.map(({ level }) => (level === compacting ? 0 : level)));
+  const levels = 1 + Math.max(0, ...manifest.runs.map(({ level }) => (level === fullMergeLevel ? 0 : level)));
   let left = budget * (levels + 1);
   for (let level = 0; level <= levels && left > 0; level++) {
     manifest = startMerge(manifest, level);
@@ -66,27 +66,27 @@ export function mergeRuns(batch: Batch, index: number, budget: number): void {
   writeManifest(batch, index, manifest);
 }
 
-/** Starts a *compaction*: a merge of all runs into one, which leaves out records that are no longer needed. */
-export function startCompaction(batch: Batch, index: number): void {
+/** Starts a *full merge*: a merge of all runs into one, which leaves out records that are no longer needed. */
+export function startFullMerge(batch: Batch, index: number): void {
   const { nextId, runs } = readManifest(batch, index);
-  const inputs = runs.map((run) => ({ ...run, level: compacting, into: nextId }));
-  const output = { id: nextId, level: compacting, into: 0, first: 0, end: 0 };
+  const inputs = runs.map((run) => ({ ...run, level: fullMergeLevel, into: nextId }));
+  const output = { id: nextId, level: fullMergeLevel, into: 0, first: 0, end: 0 };
   writeManifest(batch, index, { nextId: nextId + 1, runs: [...inputs, output] });
 }
 
-export function isCompacting(reader: KeyValueReader, index: number): boolean {
-  return readManifest(reader, index).runs.some(({ level }) => level === compacting);
+export function isInFullMerge(reader: KeyValueReader, index: number): boolean {
+  return readManifest(reader, index).runs.some(({ level }) => level === fullMergeLevel);
 }
 
-/** Continues a compaction for about one chunk of each run. `newRunRecords` is the usual length of a run of level 0. */
-export function continueCompaction(
+/** Continues a full merge for about one chunk of each run. `newRunRecords` is the usual length of a run of level 0. */
+export function continueFullMerge(
   batch: Batch,
   index: number,
   newRunRecords: number,
   isNeeded: (place: Place) => boolean,
 ): void {
   const manifest = readManifest(batch, index);
-  const output = manifest.runs.find(({ level, into }) => level === compacting && into === 0);
+  const output = manifest.runs.find(({ level, into }) => level === fullMergeLevel && into === 0);
   if (output === undefined) return;
   const inputs = manifest.runs.filter(({ into }) => into === output.id);
   let previous: Uint8Array = new Uint8Array(0);

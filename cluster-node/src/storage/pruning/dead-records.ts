@@ -9,31 +9,31 @@ import { ordinalKey, tileKey } from '../store/keys.ts';
 import type { Place } from '../store/place-record.ts';
 import { readManifest } from '../store/run-manifest.ts';
 import { recordsPerChunk } from '../store/run-search.ts';
-import { continueCompaction, isCompacting, startCompaction } from '../store/sorted-runs.ts';
+import { continueFullMerge, isInFullMerge, startFullMerge } from '../store/sorted-runs.ts';
 import { gapAt } from '../store/stored-log.ts';
 import { decodeNote, encodeNote, noteKey } from './notes.ts';
 
-/** Its value is the number of entries that were pruned since the last compaction began. */
+/** Its value is the number of entries that were pruned since the last full merge began. */
 const deadKey = noteKey('dead');
-/** A compaction reads all records, so it waits until this part of them is of pruned entries. */
+/** A full merge reads all records, so it waits until this part of them is of pruned entries. */
 const deadShare = 0.5;
 
 export function countDeadRecords(batch: Batch, entries: number): void {
   batch.put('meta', deadKey, encodeNote(decodeNote(batch.get('meta', deadKey)) + entries));
 }
 
-/** Does some milliseconds of a compaction, if one is due. Returns whether it did. Throws `DataDamage`. */
-export function compactIndexes(batch: Batch, indexes: Indexes): boolean {
-  const unfinished = indexNumbers.find((index) => isCompacting(batch, index));
+/** Does some milliseconds of a full merge, if one is due. Returns whether it did. Throws `DataDamage`. */
+export function dropDeadRecords(batch: Batch, indexes: Indexes): boolean {
+  const unfinished = indexNumbers.find((index) => isInFullMerge(batch, index));
   if (unfinished !== undefined) {
-    continueCompaction(batch, unfinished, recentMessages, isUnprunedIn(batch));
+    continueFullMerge(batch, unfinished, recentMessages, isUnprunedIn(batch));
     // The filters in memory follow the runs after each flush.
-    if (!isCompacting(batch, unfinished)) indexes.flush(batch);
+    if (!isInFullMerge(batch, unfinished)) indexes.flush(batch);
     return true;
   }
   if (!isDue(batch)) return false;
   indexes.flush(batch);
-  for (const index of indexNumbers) startCompaction(batch, index);
+  for (const index of indexNumbers) startFullMerge(batch, index);
   batch.delete('meta', deadKey);
   return true;
 }
