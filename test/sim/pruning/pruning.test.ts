@@ -157,6 +157,37 @@ test('a backup is reconciled also while the record of an erasure is erased, but 
   assert.equal(shows(c, id), false);
 });
 
+test('a backup is reconciled also if a fast clock has made a node give up an erasure early', async () => {
+  const scenario = await Scenario.start({ pruneAfterSeconds: 100, eraseAfterSeconds: 0 });
+  const [a, b, c] = scenario.nodes;
+  const id = await scenario.publish(a, topics.kept);
+  await scenario.run(500);
+  const restore = c.copyFolder();
+  await scenario.erase(b, id);
+  b.clock.offsetMs += 3_600_000;
+  await scenario.run(40_000);
+  assert.equal(shapeOf(b, b.signer.origin), 'erased');
+  b.clock.offsetMs -= 3_600_000;
+  await scenario.restart(b);
+  a.alter = (message) => (message.type === 'pull-response' ? { ...message, pieces: [] } : message);
+  await scenario.restart(c, restore);
+  await scenario.run();
+  assert.equal(shows(c, id), false);
+});
+
+test('a node that has missed only recent messages compares nothing', async () => {
+  const scenario = await Scenario.start({ pruneAfterSeconds: 100 });
+  const [a, b, c] = scenario.nodes;
+  c.crash(false);
+  await scenario.publishExpiring(a, 1);
+  await scenario.run(5_000);
+  for (const { process } of [a, b]) process.pruning.holdings = () => assert.fail('it has asked');
+  c.start();
+  await scenario.run();
+  assert.equal(shapeOf(c, a.signer.origin), 'erased');
+  assert.ok(c.process.pruning.state().isReconciled);
+});
+
 test('crashes at any moment of pruning and reconciling lose nothing', async () => {
   const scenario = await Scenario.start({ writeMs: [5, 12] });
   const [, , c] = scenario.nodes;

@@ -19,23 +19,21 @@ const comparingKey = noteKey('comparing');
 
 export function noteMissed(batch: Batch, segment: Segment): void {
   const timeMs = isGap(segment) ? 0 : hlcMs(segmentFirstHlc(segment));
-  if (timeMs < oldestMissedMs(batch)) batch.put('meta', missedKey, encodeNote(timeMs));
+  const note = batch.get('meta', missedKey);
+  if (note === undefined || timeMs < decodeNote(note)) batch.put('meta', missedKey, encodeNote(timeMs));
 }
 
-/** Infinite if nothing was missed. */
-export function oldestMissedMs(reader: KeyValueReader): number {
+/** Whether this node may lack the effect of an entry that was written at `untilMs` or before. */
+export function hasMissed(reader: KeyValueReader, untilMs: number): boolean {
   const note = reader.get('meta', missedKey);
-  return note === undefined ? Number.POSITIVE_INFINITY : decodeNote(note);
+  return (note !== undefined && decodeNote(note) <= untilMs) || reader.get('meta', comparingKey) !== undefined;
 }
 
-/** Whether this node has seen the effect of every entry up to `horizonMs`, which is at least 0. */
-export function isReconciled(reader: KeyValueReader, horizonMs: number): boolean {
-  return oldestMissedMs(reader) > horizonMs && reader.get('meta', comparingKey) === undefined;
-}
-
-/** Forgets the missed entries if all of them are newer than `horizonMs`. */
-export function forgetRecentlyMissed(batch: Batch, horizonMs: number): void {
-  if (oldestMissedMs(batch) > horizonMs) batch.delete('meta', missedKey);
+/** Forgets the missed entries if all of them were written after `sinceMs`. Returns whether it did. */
+export function forgetMissedSince(batch: Batch, sinceMs: number): boolean {
+  if (hasMissed(batch, sinceMs)) return false;
+  batch.delete('meta', missedKey);
+  return true;
 }
 
 export function beginComparison(batch: Batch): void {

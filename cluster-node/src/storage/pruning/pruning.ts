@@ -9,8 +9,9 @@ import type { Gap } from '../../replication/wire/segment.ts';
 import type { CommonHistory } from './common-history.ts';
 import { isPruning, setPruning } from './erased-blocks.ts';
 import { holdingsFrom } from './holdings.ts';
+import { advanceKeptSince, keptSinceMs } from './kept-since.ts';
 import { type LeftoverParts, Leftovers } from './leftovers.ts';
-import { forgetRecentlyMissed, isReconciled, oldestMissedMs } from './missed-entries.ts';
+import { hasMissed } from './missed-entries.ts';
 import { type OvertakenParts, pruneOvertakenEnd } from './overtaken-log.ts';
 import { Pruner, type PrunerParts } from './pruner.ts';
 import { Reconciliation } from './reconciliation.ts';
@@ -51,6 +52,7 @@ export class Pruning implements CommonHistory {
   #obstacles: readonly Obstacle[] = [];
   /** What this node has in common with each member. Undefined while nothing may be pruned. */
   #common: readonly Vector[] | undefined;
+  #keptSinceMs = 0;
   #reconciliation: Reconciliation | undefined;
 
   constructor(parts: PruningParts) {
@@ -73,13 +75,20 @@ export class Pruning implements CommonHistory {
   }
 
   includes({ origin, seq }: { readonly origin: string; readonly seq: number }): boolean {
+    // After a jump of the clock, records would go that this node has reported as kept.
+    if (this.#parts.clock.wallMs() - this.#afterMs > this.#keptSinceMs) return false;
     return this.#common?.every((vector) => seq < (vector.get(origin) ?? 0)) === true;
   }
 
   /** For other members. */
   state(): PruningState {
-    const { views, rulesDigest } = this.#parts;
-    return { token: encodeToken(views.vector()), rules: rulesDigest, isReconciled: this.#isReconciled() };
+    const { store, views, rulesDigest } = this.#parts;
+    return {
+      token: encodeToken(views.vector()),
+      rules: rulesDigest,
+      isReconciled: this.#isReconciled(),
+      keptSinceMs: keptSinceMs(store.flushed),
+    };
   }
 
   /** For other members. Throws `DataDamage`. */
@@ -105,24 +114,22 @@ export class Pruning implements CommonHistory {
       await this.#askMembers();
       this.#nextRollCallMs = clock.monotonicMs() + this.everyMs / 2;
     }
+    this.#keptSinceMs = await advanceKeptSince(store, clock.wallMs(), this.#afterMs);
     return this.#pruner.slice(this.#common !== undefined);
   }
 
   /** Lets overtaken logs continue, and removes what the entries that this node has missed would have removed. */
   async reconcile(stop: AbortSignal): Promise<void> {
-    const { store, replica, afterSeconds } = this.#parts;
+    const { replica } = this.#parts;
     const failures: unknown[] = [];
     for (const gap of [...replica.overtaken.values()]) {
       // One log that is stuck must not hold up the others.
       await this.#overcome(gap, stop).catch((error: unknown) => failures.push(error));
     }
     if (failures.length > 0) throw failures[0];
-    if (!this.#isReconciled()) {
-      this.#reconciliation ??= new Reconciliation(this.#parts);
-      if (await this.#reconciliation.continue(stop)) this.#reconciliation = undefined;
-    } else if (afterSeconds !== undefined && Number.isFinite(oldestMissedMs(store.flushed))) {
-      await store.maintain((batch) => forgetRecentlyMissed(batch, this.#horizonMs()));
-    }
+    if (this.#isReconciled()) return;
+    this.#reconciliation ??= new Reconciliation(this.#parts);
+    if (await this.#reconciliation.continue(stop)) this.#reconciliation = undefined;
   }
 
   async #overcome(gap: Gap, stop: AbortSignal): Promise<void> {
@@ -150,12 +157,9 @@ export class Pruning implements CommonHistory {
     this.#obstacles = blocking.length > 0 ? blocking : lagging.map(({ name }) => ({ node: name, reason: 'behind' }));
   }
 
+  /** Without pruning, erasures and ends of keys stay for ever, so only a gap from an earlier time can hide one. */
   #isReconciled(): boolean {
-    return isReconciled(this.#parts.store.flushed, this.#horizonMs());
-  }
-
-  /** No erasure or end of a key after this time is gone. They stay for the whole period; half allows for wrong clocks. */
-  #horizonMs(): number {
-    return Math.max(0, this.#parts.clock.wallMs() - this.#afterMs / 2);
+    const { store, afterSeconds } = this.#parts;
+    return !hasMissed(store.flushed, afterSeconds === undefined ? 0 : Number.POSITIVE_INFINITY);
   }
 }

@@ -6,7 +6,7 @@ import type { LogStore } from '../store/log-store.ts';
 import { entriesLeftIn } from '../store/stored-log.ts';
 import { nextSegments } from './holdings.ts';
 import type { Leftover, Leftovers } from './leftovers.ts';
-import { beginComparison, endComparison } from './missed-entries.ts';
+import { beginComparison, endComparison, forgetMissedSince } from './missed-entries.ts';
 import { RollCall, type RollCallParts, type Standing } from './roll-call.ts';
 
 export interface ReconciliationParts extends RollCallParts {
@@ -44,7 +44,10 @@ export class Reconciliation {
   /** Returns whether the comparison is complete. Otherwise call it again after a pause, also if it throws. */
   async continue(stop: AbortSignal): Promise<boolean> {
     const { store, leftovers } = this.#parts;
-    const witnesses = witnessesAmong(await this.#rollCall.take());
+    const members = await this.#rollCall.take();
+    const keptSinceMs = Math.max(0, ...members.map((member) => member.keptSinceMs));
+    if (await store.maintain((batch) => forgetMissedSince(batch, keptSinceMs))) return true;
+    const witnesses = witnessesAmong(members);
     if (witnesses === undefined) return false;
     while (this.#found.length > 0) {
       stop.throwIfAborted();

@@ -18,6 +18,8 @@ export interface Standing {
   readonly name: string;
   readonly response: 'same-rules' | 'other-rules' | 'earlier-release' | 'unreachable';
   readonly isReconciled: boolean;
+  /** As in `PruningState`. Infinite if the member does not respond. */
+  readonly keptSinceMs: number;
   /** Entries that it has. This node has everything that the member had when it first reported them. */
   readonly common: Vector | undefined;
   /** Whether it lacks something that this node had at an earlier call. */
@@ -56,17 +58,24 @@ export class RollCall {
   async #ask(name: string): Promise<Standing> {
     const { peerNamed, views, rulesDigest } = this.#parts;
     const exchange = this.#exchanges.getOrInsert(name, { ours: this.#own(), theirs: undefined, common: undefined });
-    const unknown = { name, isReconciled: false, common: undefined, isBehind: false };
+    const unknown = {
+      name,
+      isReconciled: false,
+      keptSinceMs: Number.POSITIVE_INFINITY,
+      common: undefined,
+      isBehind: false,
+    };
     const peer = peerNamed(name);
     if (peer === undefined) return { ...unknown, response: 'unreachable' };
     try {
       const state = await peer.pruningState();
-      if (state === undefined) return { ...unknown, response: 'earlier-release' };
+      if (state === undefined) return { ...unknown, response: 'earlier-release', keptSinceMs: 0 };
       const reported = views.expand(decodeToken(state.token));
       const isBehind = !covers(reported, exchange.ours);
       advance(exchange, this.#own(), reported, (vector) => views.expand(vector));
       const response = state.rules === rulesDigest ? 'same-rules' : 'other-rules';
-      return { name, response, isReconciled: state.isReconciled, common: exchange.common, isBehind };
+      const { isReconciled, keptSinceMs } = state;
+      return { name, response, isReconciled, keptSinceMs, common: exchange.common, isBehind };
     } catch (error) {
       if (error instanceof GrapevineError) return { ...unknown, response: 'unreachable' };
       throw error;

@@ -1,0 +1,26 @@
+/**
+ * The time since which this node has kept all erasures and ends of keys. A node that has missed only later entries need
+ * not compare its messages. The time is stored and only grows, so it also holds after a clock was wrong.
+ */
+import type { KeyValueReader } from '../store/key-value.ts';
+import type { LogStore } from '../store/log-store.ts';
+import { decodeNote, encodeNote, noteKey } from './notes.ts';
+
+const key = noteKey('kept since');
+
+export function keptSinceMs(reader: KeyValueReader): number {
+  return decodeNote(reader.get('meta', key));
+}
+
+/** Keeps the time between a quarter and a half of the period ahead of what is due, so that it is seldom written. */
+export async function advanceKeptSince(
+  store: Pick<LogStore, 'flushed' | 'maintain'>,
+  nowMs: number,
+  periodMs: number,
+): Promise<number> {
+  const dueMs = nowMs - periodMs;
+  if (keptSinceMs(store.flushed) < dueMs + periodMs / 4) {
+    await store.maintain((batch) => batch.put('meta', key, encodeNote(Math.ceil(dueMs + periodMs / 2))));
+  }
+  return keptSinceMs(store.flushed);
+}
