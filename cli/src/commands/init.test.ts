@@ -80,6 +80,17 @@ test('all nodes have the same voters for work queues, also when nodes are added'
   for (const host of ['a.test', 'd.test', '0.test']) assert.deepEqual(votersOf(host), ['a', 'b', 'c']);
 });
 
+test('a new cluster prunes after a week, and added nodes do as the others do', async () => {
+  await using folder = await temporaryFolder();
+  const pruningOf = (host: string) => configOf(folder.path, host).node.pruneAfterSeconds;
+  await init(folder.path, '--nodes', 'a.test');
+  assert.equal(pruningOf('a.test'), 604_800);
+  const file = `${folder.path}/a.test/grapevine.yaml`;
+  await writeFile(file, (await readFile(file, 'utf8')).replace(/ *pruneAfterSeconds.*\n/, ''));
+  await init(folder.path, '--nodes', 'b.test');
+  assert.deepEqual(['a.test', 'b.test'].map(pruningOf), [undefined, undefined]);
+});
+
 test('a further node gets the same keys, and the other hosts need no change', async () => {
   await using folder = await temporaryFolder();
   const out = folder.path;

@@ -49,6 +49,8 @@ export function edgeKeyFileOf(cell: string): string {
 /** The `grapevine.yaml` of one host, with the comments and options that its users added. */
 export class HostConfig {
   readonly host: string;
+  /** Whether the host had a node before this run. */
+  readonly hadNode: boolean;
   readonly #document: Document;
   /** The text of the file, as long as nothing has changed. */
   #text: string | undefined;
@@ -60,6 +62,7 @@ export class HostConfig {
     this.#document = text === undefined ? new Document({}) : parseYaml(text).document;
     if (text === undefined) this.#document.commentBefore = introduction;
     this.#document.comment ??= lastLine;
+    this.hadNode = this.#document.has('node');
   }
 
   get text(): string {
@@ -133,6 +136,12 @@ export class HostConfig {
   setVoters(names: readonly string[]): void {
     const path = ['node', 'queues', 'voters'];
     if (this.#document.has('node') && !this.#document.hasIn(path)) this.#set(path, names);
+  }
+
+  /** Sets `pruneAfterSeconds` if the host has a new node. */
+  setPruning(afterSeconds: number | undefined): void {
+    const isNewNode = !this.hadNode && this.#document.has('node');
+    if (isNewNode && afterSeconds !== undefined) this.#set(['node', 'pruneAfterSeconds'], afterSeconds);
   }
 
   /** Updates the addresses of the nodes of its cluster. Here and for BFFs, discovery by DNS or from a file stays as it is. */

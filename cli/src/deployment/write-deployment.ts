@@ -25,6 +25,7 @@ const secretsOf: Readonly<Record<Role, readonly string[]>> = {
   gateway: ['edge.key', 'jwks.json', 'api-keys.json', 'revoked.json', 'ca.pem'],
 };
 const configFile = 'grapevine.yaml';
+const weekSeconds = 604_800;
 
 export interface DeploymentOptions {
   /** Absolute path. */
@@ -130,10 +131,14 @@ function connectHosts(configs: readonly HostConfig[], gateways: readonly HostCon
   for (const [cell, members] of clusters) {
     const addresses = addressesOf(members);
     const voters = votersOf(members);
+    // All nodes need the same value, and the operator of an existing cluster decides whether it prunes.
+    const existing = members.find(({ hadNode }) => hadNode);
+    const pruneAfterSeconds = existing === undefined ? weekSeconds : existing.config.node.pruneAfterSeconds;
     requireComplete(cell, addresses, gateways.length > 0);
     for (const member of members) {
       member.connectNodes(addresses);
       member.setVoters(voters);
+      member.setPruning(pruneAfterSeconds);
     }
     for (const gateway of gateways) gateway.connectBffs(addresses, cell);
   }

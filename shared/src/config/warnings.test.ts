@@ -67,3 +67,10 @@ test('a reload does not report the key that a route expects', () => {
   const changes = configChanges({ routes: [] }, { routes: [{ name: 'a', headers: { 'x-cdn': { equals: 'key-1' } } }] });
   assert.doesNotMatch(JSON.stringify(changes), /key-1/);
 });
+
+test('retention without pruning gets a warning', () => {
+  const retention = [{ topics: '*', maxAgeSeconds: 60 }];
+  const ofNode = (node) => configWarnings(load(JSON.stringify({ node })), {}, { environment: {} });
+  assert.match(ofNode({ retention }).join(), /node.pruneAfterSeconds is not set/);
+  assert.deepEqual(ofNode({ retention, pruneAfterSeconds: 60 }), []);
+});

@@ -15,6 +15,7 @@ export function configWarnings(config: Config, options: unknown, sources: Config
     ...refusedEndpoints(config.webhooks),
     ...missingFiles(options).map((file) => describeMissing(file, sources.file)),
     ...missingVoters(config.node),
+    ...missingPruning(config.node),
     ...ignoredVariables(config, sources.environment),
   ];
 }
@@ -39,6 +40,13 @@ function describeMissing(file: MissingFile, configFile: string | undefined): str
 function missingVoters({ seeds, queues }: Config['node']): string[] {
   if (seeds.length === 0 || queues.voters.length > 0) return [];
   return ['node.queues.voters is empty, so work queues, webhooks and the bridge are off. Name one or three nodes.'];
+}
+
+function missingPruning({ retention, pruneAfterSeconds }: Config['node']): string[] {
+  if (retention.length === 0 || pruneAfterSeconds !== undefined) return [];
+  return [
+    'node.pruneAfterSeconds is not set, so the hashes of expired messages stay for ever. 604800 keeps them for a week.',
+  ];
 }
 
 /** Only variables with two underscores in a row set options. */
