@@ -192,10 +192,14 @@ export class Cluster {
   }
 
   /** Lines that any of its processes logged as `fatal`: unhandled errors. */
-  async fatalLogLines(): Promise<string[]> {
+  fatalLogLines(): Promise<string[]> {
+    return this.logLinesWith(/"level":"fatal"/);
+  }
+
+  async logLinesWith(pattern: RegExp): Promise<string[]> {
     const folder = join(this.dataDir, 'logs');
     const logs = await Promise.all((await readdir(folder)).map((name) => readFile(join(folder, name), 'utf8')));
-    return logs.flatMap((log) => log.split('\n')).filter((line) => line.includes('"level":"fatal"'));
+    return logs.flatMap((log) => log.split('\n')).filter((line) => pattern.test(line));
   }
 }
 

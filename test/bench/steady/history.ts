@@ -26,16 +26,19 @@ const syncSchema = z.object({ token: z.string(), more: z.boolean() });
  * idling, joining and `fsck` have grown.
  */
 export async function growthWithHistory(base: Setting, operations: number): Promise<number[]> {
-  const setting = { ...base, options: { GRAPEVINE_NODE__RETENTION: retention } };
-  const short = await costsAfter(setting, 0, operations);
-  const long = await costsAfter(setting, operations, 10 * operations);
+  const pruning = base.checkout === undefined ? { GRAPEVINE_NODE__PRUNE_AFTER_SECONDS: 2 } : {};
+  const options = { GRAPEVINE_NODE__RETENTION: retention, ...pruning };
+  // Both histories retain the same number of messages: one in a thousand of the longer one.
+  const costsOf = (times: number) =>
+    costsAfter({ ...base, dataDir: join(base.dataDir, `${times}`), options }, times * operations, times * 100);
+  const [short, long] = [await costsOf(1), await costsOf(10)];
   const growing = ['bytes', 'memory', 'idle', 'joining', 'fsck'] as const;
   const left = (long.bytes - short.bytes) / (9 * operations);
   return [left, long.requests, ...growing.map((cost) => long[cost] / short[cost])];
 }
 
-async function costsAfter(setting: Setting, from: number, to: number) {
-  const { bytes, requests } = await extendHistory(setting, from, to);
+async function costsAfter(setting: Setting, operations: number, keptEvery: number) {
+  const { bytes, requests } = await writeHistory(setting, operations, keptEvery);
   const fsck = await fsckMicroseconds(setting);
   await rm(join(setting.dataDir, 'node-3'), { recursive: true });
   await using running = await RunningCluster.start(setting);
@@ -46,24 +49,25 @@ async function costsAfter(setting: Setting, from: number, to: number) {
   return { bytes, requests, fsck, joining, idle: cpuMicroseconds(pid) - before, memory: privateMegabytes(pid) };
 }
 
-async function extendHistory(setting: Setting, from: number, to: number) {
+async function writeHistory(setting: Setting, operations: number, keptEvery: number) {
   await using running = await RunningCluster.start(setting);
   const { client } = running;
   const stop = new AbortController();
   await client.queue('jobs').define({});
   const working = client.queue('jobs').work(() => 'done', { signal: stop.signal });
-  for (let number = from; number < to; number++) await operate(client, number);
+  for (let number = 0; number < operations; number++) {
+    await (number % keptEvery === 0 ? client.publish('kept/contracts', body) : operate(client, number));
+  }
   stop.abort();
   await working;
   const bytes = await running.settledBytes();
-  await client.publish(`kept/inbox-${to}`, 'the only message');
-  return { bytes, requests: await syncRequests(running, `kept/inbox-${to}`) };
+  await client.publish('kept/inbox', 'the only message');
+  return { bytes, requests: await syncRequests(running, 'kept/inbox') };
 }
 
-/** Of a thousand operations, one message is kept for ever, 10 are erased, 100 set or end a key, and 100 are jobs. */
+/** Of a thousand operations, 10 erase a message, 100 set or end a key, and 100 are jobs. */
 async function operate(client: Grapevine, number: number): Promise<void> {
-  if (number % 1_000 === 0) await client.publish('kept/contracts', body);
-  else if (number % 100 === 1) await client.erase((await client.publish('events', body)).id);
+  if (number % 100 === 1) await client.erase((await client.publish('events', body)).id);
   else if (number % 20 === 2) await client.publish('carts', body, { key: `cart-${number}` });
   else if (number % 20 === 12) await client.publish('carts', '', { key: `cart-${number - 10}` });
   else if (number % 10 === 3) await (await client.queue('jobs').add(body)).result();

@@ -47,12 +47,12 @@ export class MixedCluster implements AsyncDisposable {
   }
 
   /** Stops the process called `name` if it runs, starts it from `checkout`, and waits until it is ready. */
-  async run(name: string, checkout: string): Promise<void> {
+  async run(name: string, checkout: string, settings: Readonly<Record<string, string>> = {}): Promise<void> {
     const plan = this.#plans.find((one) => one.name === name);
     assert.ok(plan !== undefined, `the cluster has no ${name}`);
     await this.stop(name);
     const command = plan.service === 'cluster-node' ? 'node' : plan.service;
-    const { child, ended } = spawnGrapevine([command], plan.environment, checkout);
+    const { child, ended } = spawnGrapevine([command], { ...plan.environment, ...settings }, checkout);
     const lastLines: string[] = [];
     this.#running.set(name, { child, ended, lastLines });
     const record = (line: string, isError: boolean): void => {
