@@ -6,8 +6,12 @@ export const exitCodes = {
   failed: 1,
   /** The gateway or a node was unreachable. */
   unreachable: 2,
-  /** Only for `audit`: all nodes responded, and one lacks entries that the previous audit saw. */
+  /** Only for `audit`: all nodes responded, and one lacks entries that another one has. */
   behind: 3,
+  /** Only for `audit`: the nodes say that they have pruned the hashes that a proof needs. */
+  pruned: 4,
+  /** Only for `verify`: the position of the id is proven, but neither its content nor an erasure. */
+  notShown: 5,
   /** The command line is wrong (EX_USAGE of sysexits(3)). */
   usage: 64,
 } as const;

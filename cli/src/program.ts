@@ -24,7 +24,7 @@ import { addStatus } from './commands/status.ts';
 import { addTail } from './commands/tail.ts';
 import { addToken } from './commands/token.ts';
 import { addUp } from './commands/up.ts';
-import { addVerify } from './commands/verify.ts';
+import { addVerify } from './commands/verify/verify.ts';
 import type { Context } from './context.ts';
 import { exitCodes, type SetExitCode } from './exit-codes.ts';
 import { painter } from './terminal/paint.ts';

@@ -1,6 +1,9 @@
 import type { GrapevineError } from './client-error.ts';
+import { documents } from './documents.ts';
 import type { Api } from './transport/api.ts';
 import { retryForMs } from './transport/retry.ts';
+
+const retries = { retryForMs, onRetry: requireRateLimit };
 
 export interface AuditNode {
   readonly name: string;
@@ -35,6 +38,12 @@ export class Audit {
     return (await this.#get<{ readonly items: readonly AuditNode[] }>('')).items;
   }
 
+  /** The members and all heads of a node, which it signs together with `nonce`: 32 random hexadecimal digits. */
+  async statement(node: string, nonce: string): Promise<unknown> {
+    type Data = { readonly nodeStatement: unknown };
+    return (await this.#api.graphql<Data>(documents.statement, { node, nonce }, retries)).nodeStatement;
+  }
+
   /** The newest heads of up to 100 logs at a node. Pass `next` as `after` for the following ones. */
   heads(node: string, after?: string): Promise<{ readonly items: readonly LogHead[]; readonly next: string | null }> {
     return this.#get(
@@ -59,7 +68,7 @@ export class Audit {
 
   #get<Result>(path: string): Promise<Result> {
     const call = { method: 'GET', path: `/mobile/v1/audit/nodes${path}` } as const;
-    return this.#api.call(call, { retryForMs, onRetry: requireRateLimit }) as Promise<Result>;
+    return this.#api.call(call, retries) as Promise<Result>;
   }
 }
 

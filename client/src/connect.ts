@@ -29,6 +29,7 @@ import { requiring } from './reading/consistency.ts';
 import { type CountOptions, type MessageCount, readCount } from './reading/counts.ts';
 import { OwnReads } from './reading/own-reads.ts';
 import { type Page, type PageFilter, type PageOptions, readPage } from './reading/pages.ts';
+import { readProof } from './reading/proofs.ts';
 import type { Topics } from './reading/selection.ts';
 import {
   type Erasure,
@@ -298,10 +299,17 @@ export class Grapevine {
     }
   }
 
-  /** The proof that a message is in its origin's signed log, for `verifyMessageProof` of `grapevine/verifier`. */
-  async proof(id: string): Promise<unknown> {
-    const data = await this.#api.graphql<{ inclusionProof: unknown }>(documents.proof, { id }, this.#call(undefined));
-    return data.inclusionProof;
+  /**
+   * The proof that a message is in its origin's signed log, for `verifyMessageProof` of `grapevine/verifier`. It is JSON
+   * and stays valid, so a publisher can keep it as a receipt. Null if there is no such message.
+   */
+  proof(id: string): Promise<unknown> {
+    return readProof((document) =>
+      this.#reads.read(
+        (required, call) => this.#api.graphql(document, { id }, call, requiring(required)),
+        this.#call(undefined),
+      ),
+    );
   }
 
   /** Signed heads and consistency proofs of single nodes, for `auditLogs` of `grapevine/verifier`. */

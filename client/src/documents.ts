@@ -59,6 +59,10 @@ export const documents = {
 
   proof: `query ($id: ID!) { inclusionProof(id: $id) {
   id origin seq treeSize path entry head { origin size root hlc publicKey signature } } }`,
+  erasureProof: `query ($id: ID!) { inclusionProof(id: $id) { erasure {
+  id origin seq treeSize path entry head { origin size root hlc publicKey signature } } } }`,
+  statement: `query ($node: String!, $nonce: String!) { nodeStatement(node: $node, nonce: $nonce) {
+  node origin root publicKey signature members { name origin } heads { origin size root hlc publicKey signature } } }`,
 
   messageAdded: messageAdded(messageFields),
   selectedMessageAdded: selectedMessageAdded(messageFields),

@@ -1,5 +1,5 @@
 import { EventEmitter } from 'node:events';
-import type { Checkpoint } from '@grapevine/shared/contracts/audit.ts';
+import type { Checkpoint, FullStatement } from '@grapevine/shared/contracts/audit.ts';
 import { encodeToken, type Vector } from '@grapevine/shared/contracts/consistency-token.ts';
 import type { MissingLog } from '@grapevine/shared/contracts/forget.ts';
 import type {
@@ -15,6 +15,7 @@ import type { RepairReport, RepairRequest } from '@grapevine/shared/contracts/re
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { toHex } from '@grapevine/shared/log/bytes.ts';
 import type { Head, SignedHead } from '@grapevine/shared/log/head.ts';
+import { signStatement } from '@grapevine/shared/log/statement.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import { release } from '@grapevine/shared/process/release.ts';
@@ -257,6 +258,11 @@ export class ClusterNode implements NodeFacade, Stoppable {
 
   checkpoint(head: Head): Checkpoint {
     return signCheckpoint(head, this.#parts.ports.signer);
+  }
+
+  statement(nonce: string): FullStatement {
+    const { node, root, heads } = this.heads();
+    return { ...signStatement(nonce, { node, root, members: this.members() }, this.#parts.ports.signer), heads };
   }
 
   root(): RootResponse {

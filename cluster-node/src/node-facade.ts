@@ -1,4 +1,4 @@
-import type { Checkpoint } from '@grapevine/shared/contracts/audit.ts';
+import type { Checkpoint, FullStatement } from '@grapevine/shared/contracts/audit.ts';
 import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
 import type { MissingLog } from '@grapevine/shared/contracts/forget.ts';
 import type {
@@ -62,6 +62,8 @@ export interface NodeFacade {
   head(origin: string): SignedHead | undefined;
   /** Signs a flushed head of any log as a C2SP checkpoint, with this node's key. */
   checkpoint(head: Head): Checkpoint;
+  /** Signs the members and the flushed heads together with an auditor's nonce. */
+  statement(nonce: string): FullStatement;
   root(): RootResponse;
   /** Reports damaged data that a read found. The node examines it, takes it out of service and repairs it. */
   suspect(damage: DataDamage): void;

@@ -74,7 +74,7 @@ export const auditEndpoints = [
       to: sizeParameter.describe('Size of the newer head.'),
     }),
     responses: content('The proof.', { name: 'ConsistencyProof', of: prefixProofSchema }),
-    errors: ['NOT_FOUND'],
+    errors: ['NOT_FOUND', 'PRUNED'],
     handle: async ({ request, caller, query }, { cluster }) => ({
       body: await prefixProof(cluster, caller, { ...logOf(request), ...query }),
     }),

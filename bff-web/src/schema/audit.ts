@@ -1,16 +1,26 @@
-import { auditNodes, checkpointOf, headsPage, prefixProof } from '@grapevine/shared/cluster-client/audit-calls.ts';
+import {
+  auditNodes,
+  checkpointOf,
+  headsPage,
+  prefixProof,
+  statementOf,
+} from '@grapevine/shared/cluster-client/audit-calls.ts';
 import {
   type AuditNode,
   auditScopes,
   type Checkpoint,
+  type FullStatement,
   type HeadsPage,
+  headsAfter,
   headsRequestSchema,
   logRequestSchema,
   type PrefixProof,
   proofRequestSchema,
+  statementRequestSchema,
 } from '@grapevine/shared/contracts/audit.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { parseInput } from '@grapevine/shared/http/parse.ts';
+import { requireScope } from '@grapevine/shared/identity/identity.ts';
 import { builder, type FieldRules } from './builder.ts';
 import { MemberStateType } from './consistency.ts';
 import { SignedHeadType } from './inclusion-proof.ts';
@@ -47,6 +57,35 @@ const CheckpointType = builder.objectRef<Checkpoint>('Checkpoint').implement({
   }),
 });
 
+const NodeKeyType = builder.objectRef<FullStatement['members'][number]>('NodeKey').implement({
+  description: 'A member, and the key with which it signs.',
+  fields: (t) => ({
+    name: t.exposeString('name'),
+    origin: t.exposeID('origin', { description: 'The hash of its public key.' }),
+  }),
+});
+
+const StatementType = builder.objectRef<FullStatement>('NodeStatement').implement({
+  description: 'What a node holds and which members it knows, signed by it together with the nonce of the caller.',
+  fields: (t) => ({
+    node: t.exposeString('node'),
+    origin: t.exposeID('origin'),
+    members: t.expose('members', { type: [NodeKeyType] }),
+    root: t.exposeString('root', { description: 'The hash over all heads of the node, in hex.' }),
+    publicKey: t.exposeString('publicKey', { description: 'Ed25519, in hex.' }),
+    signature: t.exposeString('signature', { description: 'Over nonce, node, origin, root and members, in hex.' }),
+    heads: t.field({
+      type: [SignedHeadType],
+      description: 'All heads that the root covers, by origin. Needs cluster:audit or cluster:admin.',
+      extensions: { cost: limits.pageSize },
+      resolve({ heads }, _args, { caller }) {
+        requireScope(caller.identity, ...auditScopes);
+        return headsAfter(heads);
+      },
+    }),
+  }),
+});
+
 const rules: FieldRules = { scope: auditScopes, cost: 10 };
 
 builder.queryFields((t) => {
@@ -60,6 +99,14 @@ builder.queryFields((t) => {
       description: 'All members of the cluster by name, including those that are down.',
       extensions: { ...rules },
       resolve: (_root, _args, { cluster, caller }) => auditNodes(cluster, caller),
+    }),
+    nodeStatement: t.field({
+      type: StatementType,
+      description: 'A new statement of one node. Nodes of release 0.3.0 respond with NOT_FOUND.',
+      args: { node, nonce: t.arg.string({ required: true, description: '32 random hexadecimal digits.' }) },
+      extensions: { ...rules, scope: [...auditScopes, 'cluster:read'] },
+      resolve: (_root, args, { cluster, caller }) =>
+        statementOf(cluster, caller, parseInput(statementRequestSchema, args, 'nodeStatement')),
     }),
     signedHeads: t.field({
       type: HeadsPageType,

@@ -14,7 +14,9 @@ export const SignedHeadType = builder.objectRef<SignedHeadJson>('SignedHead').im
   }),
 });
 
-export const InclusionProofType = builder.objectRef<MessageProof>('InclusionProof').implement({
+export const InclusionProofType = builder.objectRef<MessageProof>('InclusionProof');
+
+InclusionProofType.implement({
   description:
     'Proves that a message is in its origin’s log: the entry’s hash is the id, and the path leads from it to the root that the origin signed. With all fields selected, this is the input of the verifier.',
   fields: (t) => ({
@@ -28,5 +30,11 @@ export const InclusionProofType = builder.objectRef<MessageProof>('InclusionProo
       description: 'The message’s canonical bytes in base64; null when the message has been erased.',
     }),
     head: t.expose('head', { type: SignedHeadType }),
+    erasure: t.expose('erasure', {
+      type: InclusionProofType,
+      nullable: true,
+      description:
+        'The proof of the record that requested the erasure of the message. Only for the requester, and for callers that may erase the message or read all topics.',
+    }),
   }),
 });

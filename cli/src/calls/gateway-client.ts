@@ -1,4 +1,6 @@
 import { Audit } from '@grapevine/client/audit.ts';
+import { requiring } from '@grapevine/client/reading/consistency.ts';
+import { readProof } from '@grapevine/client/reading/proofs.ts';
 import type { SelectionQueries } from '@grapevine/client/reading/selection.ts';
 import { Subscriptions } from '@grapevine/client/reading/subscriptions.ts';
 import { Api, type Call } from '@grapevine/client/transport/api.ts';
@@ -68,6 +70,11 @@ export class GatewayClient {
   async call<T>(schema: z.ZodType<T>, call: Call): Promise<T> {
     const body = await this.#api().call(call, once).catch(this.#fail);
     return parseInput(schema, body, `the response of ${call.path}`, 'UPSTREAM_FAILED');
+  }
+
+  /** Returns the proof of a message, unverified, from a node that has what `token` covers. Null if there is none. */
+  proof(id: string, token?: string): Promise<unknown> {
+    return readProof((document) => this.#api().graphql(document, { id }, once, requiring(token))).catch(this.#fail);
   }
 
   /** Runs `use` with the library's calls for auditors. */

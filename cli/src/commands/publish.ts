@@ -1,15 +1,19 @@
+import { resolve } from 'node:path';
 import { tokenSchema } from '@grapevine/shared/contracts/identifiers.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { requireTopicName, topicSegment } from '@grapevine/shared/contracts/topic-name.ts';
+import type { ShownMessage } from '@grapevine/shared/verifier/shown-message.ts';
+import { verifyMessageProof } from '@grapevine/shared/verifier/verify-message.ts';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { z } from 'zod';
-import { gatewayFor } from '../calls/gateway-client.ts';
+import { type GatewayClient, gatewayFor } from '../calls/gateway-client.ts';
 import { addTargetOptions, type TargetOptions } from '../calls/target.ts';
 import { CommandError } from '../command-error.ts';
 import type { Context } from '../context.ts';
 import { readBody } from '../files/read-document.ts';
+import { writeJson } from '../files/write-json.ts';
 import { addHeader } from '../terminal/header-option.ts';
-import { printableJson } from '../terminal/printable.ts';
+import { printableJson, printableLine } from '../terminal/printable.ts';
 import { wholeNumber } from '../terminal/whole-number.ts';
 
 interface PublishOptions extends TargetOptions {
@@ -19,6 +23,7 @@ interface PublishOptions extends TargetOptions {
   readonly idempotencyKey?: string;
   readonly acks?: number;
   readonly timeout?: number;
+  readonly receipt?: string;
   readonly json?: boolean;
 }
 
@@ -50,6 +55,7 @@ export function addPublish(program: Command, context: Context): void {
     )
     .option('--acks <count>', 'wait until this many nodes have the message on disk', wholeNumber(1, limits.acks))
     .option('--timeout <ms>', 'longest wait for --acks, in milliseconds', wholeNumber(0, limits.waitMs))
+    .option('--receipt <file>', 'save the proof of the message for verify --receipt; needs messages:read')
     .option('--json', 'print the whole response')
     .addHelpText(
       'after',
@@ -71,6 +77,10 @@ Examples:
       body: { body, contentType, key, headers: header },
     });
     context.stdout.write(options.json === true ? `${printableJson(published)}\n` : `${published.id}\n`);
+    if (options.receipt !== undefined) {
+      const message = { id: published.id, topic, body, key, headers: header, ...(contentType && { contentType }) };
+      await saveReceipt(client, resolve(context.host.cwd(), options.receipt), message, published.token);
+    }
     const { acks = 1 } = options;
     if (published.heldBy < acks) {
       throw new CommandError(
@@ -78,6 +88,22 @@ Examples:
       );
     }
   });
+}
+
+async function saveReceipt(
+  client: GatewayClient,
+  path: string,
+  message: ShownMessage & { readonly id: string },
+  token: string,
+): Promise<void> {
+  try {
+    const proof = await client.proof(message.id, token);
+    const result = verifyMessageProof(proof, { message });
+    if (!result.valid) throw new CommandError(printableLine(result.reason));
+    await writeJson(path, proof);
+  } catch (error) {
+    throw new CommandError(`published, but without a receipt; verify --save asks again. ${(error as Error).message}`);
+  }
 }
 
 function queryOf({ acks, timeout }: PublishOptions): string {

@@ -20,6 +20,7 @@ const routes = [
   ['GET', '/v1/sync'],
   ['GET', '/v1/stream'],
   ['GET', '/v1/heads'],
+  ['GET', '/v1/statement'],
   ['GET', '/v1/root'],
   ['GET', `/v1/origins/${'0'.repeat(32)}/root`],
   ['GET', `/v1/origins/${'0'.repeat(32)}/consistency`],

@@ -56,7 +56,8 @@ function show({ id, author, body }) {
 
 /** Checks in the browser that a message is in the signed log of the node that accepted it, whatever the server says. */
 async function verdictOn(id) {
-  const verdict = verifyMessageProof(await grapevine.proof(id));
+  const verdict = verifyMessageProof(await grapevine.proof(id), { id });
   if (!verdict.valid) return `Not proven: ${verdict.reason}`;
-  return `“${new TextDecoder().decode(verdict.entry?.body)}” is signed by ${verdict.origin}`;
+  if (verdict.entry === undefined) return 'The proof has no content.';
+  return `“${new TextDecoder().decode(verdict.entry.body)}” is signed by ${verdict.origin}`;
 }

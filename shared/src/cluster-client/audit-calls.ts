@@ -5,12 +5,14 @@
 import {
   type AuditNode,
   type Checkpoint,
+  type FullStatement,
   type HeadsPage,
   type HeadsRequest,
   headsAfter,
   type LogRequest,
   type PrefixProof,
   type ProofRequest,
+  type StatementRequest,
 } from '../contracts/audit.ts';
 import { limits } from '../contracts/limits.ts';
 import type { OperationName, RequestOf, ResponseOf } from '../contracts/operations.ts';
@@ -60,6 +62,11 @@ export async function prefixProof(
 /** Returns the newest head of a log as a checkpoint that the node signs. */
 export function checkpointOf(cluster: Calls, caller: Caller, { node, origin }: LogRequest): Promise<Checkpoint> {
   return callAt(cluster, caller, node, 'checkpoint', { id: origin });
+}
+
+/** Returns what a node signs for the nonce. Throws `NOT_FOUND` for a node of release 0.3.0. */
+export function statementOf(cluster: Calls, caller: Caller, { node, nonce }: StatementRequest): Promise<FullStatement> {
+  return callAt(cluster, caller, node, 'statement', { nonce });
 }
 
 /** Errors name the node. Otherwise an auditor's requests to a node that is down would open the gateway's breaker for the whole API. */

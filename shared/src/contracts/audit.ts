@@ -1,6 +1,7 @@
 /** What auditors read: heads of logs, and proofs between them. It contains no topics and no texts. */
 import { z } from 'zod';
 import { maxTreeSize } from '../merkle/geometry.ts';
+import { expected } from './expected.ts';
 import { hashSchema, originSchema, sizeSchema } from './identifiers.ts';
 import { limits } from './limits.ts';
 import { memberStateSchema, type SignedHeadJson, signedHeadSchema } from './node-api.ts';
@@ -45,6 +46,34 @@ export const checkpointSchema = z.object({
   verifierKey: z.string().describe('The key of the node that signed it, as `NAME+ID+KEY`.'),
 });
 export type Checkpoint = z.infer<typeof checkpointSchema>;
+
+/** The largest list of members. */
+export const maxAuditedNodes = 4_096;
+/** Bounds the memory of an auditor. A cluster gets one further log for each node that is replaced. */
+export const maxAuditedLogs = 100_000;
+
+export const nonceSchema = z.string().regex(/^[0-9a-f]{32}$/, expected('32 hexadecimal digits'));
+export const statementRequestSchema = z.object({ node: nodeNameSchema, nonce: nonceSchema });
+export type StatementRequest = z.infer<typeof statementRequestSchema>;
+
+/** An origin is the hash of a public key, so it identifies the key. */
+export const nodeKeySchema = z.object({ name: nodeNameSchema, origin: originSchema });
+
+/** What a node signs together with a caller's nonce; see `statementBytes`. */
+export const statementSchema = z.object({
+  node: nodeNameSchema,
+  origin: originSchema,
+  members: z.array(nodeKeySchema).max(maxAuditedNodes),
+  /** The node's root, which covers origin, size and root of all its heads. */
+  root: hashSchema,
+  publicKey: signedHeadSchema.shape.publicKey,
+  signature: signedHeadSchema.shape.signature,
+});
+export type Statement = z.infer<typeof statementSchema>;
+
+/** The heads come without pages, because they must all be of the same moment. */
+export const fullStatementSchema = statementSchema.extend({ heads: z.array(signedHeadSchema).max(maxAuditedLogs) });
+export type FullStatement = z.infer<typeof fullStatementSchema>;
 
 /** Returns the first `limit` heads whose origins follow `after`, in the order of their origins. */
 export function headsAfter(heads: readonly SignedHeadJson[], after = '', limit = heads.length): SignedHeadJson[] {

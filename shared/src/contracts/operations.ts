@@ -7,7 +7,7 @@ import { z } from 'zod';
 import { parseInput } from '../http/parse.ts';
 import type { Scope } from '../identity/scopes.ts';
 import { maxDepth } from '../merkle/locate-difference.ts';
-import { checkpointSchema } from './audit.ts';
+import { checkpointSchema, fullStatementSchema, nonceSchema } from './audit.ts';
 import { forgetRequestSchema, forgetResponseSchema } from './forget.ts';
 import { hashSchema, originSchema } from './identifiers.ts';
 import * as jobs from './job-api.ts';
@@ -406,6 +406,13 @@ const clusterOperations = {
     path: '/v1/heads',
     query: z.strictObject({ after: originSchema.optional(), limit: sizeParameter.optional() }),
     response: api.headsResponseSchema,
+  },
+  /** The node's members and heads, signed with the caller's nonce. Nodes of release 0.3.0 respond with `NOT_FOUND`. */
+  statement: {
+    ...ofNode,
+    path: '/v1/statement',
+    query: z.strictObject({ nonce: nonceSchema }),
+    response: fullStatementSchema,
   },
   /** The newest head of a log as a C2SP checkpoint, which the node signs with its own key. */
   checkpoint: { ...ofLog, path: '/v1/origins/:id/checkpoint', response: checkpointSchema },

@@ -7,8 +7,8 @@ import { signedHeadSchema } from './node-api.ts';
 /** A tree of 2^48 leaves has 48 levels. A consistency proof has one more hash, for the subtree at which it starts. */
 export const pathSchema = z.array(hashSchema).max(49);
 
-/** Proves that a message is in its origin's signed log, without trust in the node. */
-export const messageProofSchema = z.object({
+/** Proves that an entry is in its origin's signed log, without trust in the node. */
+const entryProofSchema = z.object({
   id: hashSchema,
   origin: originSchema,
   seq: z.int().min(0).max(maxTreeSize),
@@ -22,6 +22,10 @@ export const messageProofSchema = z.object({
     .max(4 * Math.ceil(maxEntryBytes / 3))
     .nullish(),
   head: signedHeadSchema,
+});
+
+export const messageProofSchema = entryProofSchema.extend({
+  erasure: entryProofSchema.nullish().describe('The proof of the record that requested the erasure of the message.'),
 });
 export type MessageProof = z.infer<typeof messageProofSchema>;
 

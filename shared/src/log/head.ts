@@ -60,13 +60,18 @@ export function originIdOf(publicKey: Uint8Array, hash: (bytes: Uint8Array) => U
   return toHex(hash(publicKey).subarray(0, originLength));
 }
 
+/** Whether the key belongs to the origin and has signed `bytes`. Throws for a key or signature of another length. */
+export function isSignedBy(signed: Pick<SignedHead, 'origin' | 'publicKey' | 'signature'>, bytes: Uint8Array): boolean {
+  if (originIdOf(signed.publicKey, sha256) !== signed.origin) return false;
+  // zip215: false applies the rules of RFC 8032, which are closest to those of OpenSSL in the nodes.
+  return ed25519.verify(signed.signature, bytes, signed.publicKey, { zip215: false });
+}
+
 /** Verifies heads everywhere, including browsers. More than ten times slower than the verifier with node:crypto. */
 export const nobleHeadVerifier: HeadVerifier = {
   verify(head) {
     try {
-      if (originIdOf(head.publicKey, sha256) !== head.origin) return false;
-      // zip215: false applies the rules of RFC 8032, which are closest to those of OpenSSL in the nodes.
-      return ed25519.verify(head.signature, headBytes(head), head.publicKey, { zip215: false });
+      return isSignedBy(head, headBytes(head));
     } catch {
       return false;
     }

@@ -5,7 +5,7 @@ import type { SignedHeadJson } from '../contracts/node-api.ts';
 import type { ConsistencyProof, MessageProof } from '../contracts/proof.ts';
 import { toHex } from '../log/bytes.ts';
 import { type Entry, encodeEntry } from '../log/entry.ts';
-import { headBytes, originIdOf } from '../log/head.ts';
+import { type HeadSigner, headBytes, originIdOf } from '../log/head.ts';
 import { hlcToHex } from '../log/hlc.ts';
 import { referenceConsistency, referenceInclusion, referenceRoot } from '../merkle/reference-tree.fixture.ts';
 import { nobleTreeHash as hash } from '../merkle/tree-hash.ts';
@@ -18,7 +18,8 @@ export class Origin {
   readonly entries: readonly Entry[];
   readonly leaves: readonly Uint8Array[];
 
-  constructor(seed: number) {
+  /** `content` replaces fields of all entries. */
+  constructor(seed: number, content: Partial<Entry> = {}) {
     this.#secret = new Uint8Array(32).fill(seed);
     this.publicKey = ed25519.getPublicKey(this.#secret);
     this.id = originIdOf(this.publicKey, sha256);
@@ -31,8 +32,13 @@ export class Origin {
       contentType: 'text/plain',
       headers: { n: String(seq) },
       body: new TextEncoder().encode(`message ${seq} of ${seed}`),
+      ...content,
     }));
     this.leaves = this.entries.map((entry) => hash.leaf(encodeEntry(entry)));
+  }
+
+  get signer(): HeadSigner {
+    return { origin: this.id, publicKey: this.publicKey, sign: (bytes) => ed25519.sign(bytes, this.#secret) };
   }
 
   head(size: number, leaves = this.leaves): SignedHeadJson {

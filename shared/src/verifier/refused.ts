@@ -1,5 +1,16 @@
 /** The steps of a verification, in order. */
-export type Step = 'document' | 'id' | 'entry' | 'position' | 'path' | 'public-key' | 'signature';
+export type Step =
+  | 'document'
+  | 'id'
+  | 'entry'
+  | 'position'
+  | 'path'
+  | 'public-key'
+  | 'signature'
+  | 'origin'
+  | 'history'
+  | 'message'
+  | 'erasure';
 
 /** The result of a failed verification: the first step that failed, and why. */
 export interface Refused {

@@ -13,16 +13,18 @@ const other = new Origin(8);
 test('a proof of every message is valid and returns the entry', () => {
   for (const size of [1, 2, 8, 13, 21]) {
     for (const seq of [0, Math.floor(size / 2), size - 1]) {
-      const result = verifyMessageProof(JSON.parse(JSON.stringify(origin.proof(seq, size))));
-      assert.deepEqual(result, { valid: true, origin: origin.id, seq, entry: origin.entries[seq] });
+      const { checked, takenOnTrust, erasure, ...result } = verifyMessageProof(
+        JSON.parse(JSON.stringify(origin.proof(seq, size))),
+      );
+      assert.deepEqual(result, { valid: true, origin: origin.id, seq, entry: origin.entries[seq], content: 'shown' });
     }
   }
 });
 
 test('a proof without an erased entry still proves the position of its id', () => {
   for (const entry of [null, undefined]) {
-    const result = verifyMessageProof({ ...origin.proof(5, 13), entry });
-    assert.deepEqual(result, { valid: true, origin: origin.id, seq: 5, entry: undefined });
+    const { checked, takenOnTrust, erasure, ...result } = verifyMessageProof({ ...origin.proof(5, 13), entry });
+    assert.deepEqual(result, { valid: true, origin: origin.id, seq: 5, entry: undefined, content: 'not-shown' });
   }
 });
 

@@ -1,15 +1,27 @@
-/**
- * Verifies on the reader's own machine, including browsers, that a message is in the log that its origin signed. The only
- * trusted input is the id of the origin.
- */
+/** The one check of a message against its proof. It runs on the reader's own machine, including browsers. */
 import { type MessageProof, messageProofSchema } from '../contracts/proof.ts';
-import { fromHex, toHex } from '../log/bytes.ts';
-import { decodeEntry, type Entry } from '../log/entry.ts';
-import { nobleTreeHash as hash } from '../merkle/tree-hash.ts';
-import { verifyInclusion } from '../merkle/verify.ts';
+import type { Entry } from '../log/entry.ts';
+import { erasedIn } from '../log/erasure-record.ts';
+import type { AuditState } from './audit/report.ts';
+import { includedEntry } from './included-entry.ts';
 import { decoded, Refusal, refusable, requireDocument } from './refusal.ts';
-import type { Refused } from './refused.ts';
-import { requireSigned, signedHeadOf } from './signed-head.ts';
+import type { Refused, Step } from './refused.ts';
+import { differingFields, type ShownMessage } from './shown-message.ts';
+import { verifyConsistencyProof } from './verify-consistency.ts';
+
+/** What a proof is compared with. */
+export interface Expectations {
+  /** The id that you asked for. */
+  readonly id?: string | undefined;
+  /** The message that you were shown or have published. A proof without content is then not valid. */
+  readonly message?: ShownMessage | undefined;
+  /** The origins that you trust. */
+  readonly origins?: readonly string[] | undefined;
+  /** The state of an audit. Its logs and keys are trusted too. */
+  readonly state?: AuditState | undefined;
+  /** The result of `audit.proof` between the sizes of the proof's head and the state's head, if these differ. */
+  readonly consistency?: { readonly path: readonly string[] } | undefined;
+}
 
 export interface ProvenMessage {
   readonly valid: true;
@@ -18,63 +30,109 @@ export interface ProvenMessage {
   /** Its sequence number in that log. */
   readonly seq: number;
   /**
-   * The content that the origin signed. Show this, and not data received beside the proof. Undefined if retention has erased
-   * the message: the proof then only shows the position of its id.
+   * The content that the origin signed. Show this, and not data received beside the proof. Undefined unless
+   * `content` is `shown`.
    */
   readonly entry: Entry | undefined;
+  /**
+   * `erased`: a signed record requests the erasure of this id. `not-shown`: only the position of the id is proven. The
+   * message may have expired, or the server withholds it.
+   */
+  readonly content: 'shown' | 'erased' | 'not-shown';
+  /** The record, if `content` is `erased`. Its author asked for the erasure. */
+  readonly erasure: Entry | undefined;
+  /** The steps that have passed. */
+  readonly checked: readonly Step[];
+  /**
+   * What was not checked. `id`: that this is the message you mean. `origin`: that the keys which signed are those of your
+   * cluster. `history`: that the log is the one that an audit saw.
+   */
+  readonly takenOnTrust: readonly ('id' | 'origin' | 'history')[];
 }
 
 /**
  * Verifies the proof of a message, as `proof(id)` of the client returns it. Never throws. If the proof is invalid, the result names the
  * first step that failed:
  * - `document`: the document does not have the form of a proof.
- * - `id`: the id is not the hash of the entry's bytes.
+ * - `id`: the id is not the expected one, or not the hash of the entry's bytes.
  * - `entry`: the bytes are not an entry.
  * - `position`: entry, document and head have different positions.
  * - `path`: the path does not lead from the entry to the head's root.
  * - `public-key`: the key does not belong to the origin.
  * - `signature`: the origin did not sign this head.
+ * - `origin`: the origin is not among the trusted ones.
+ * - `history`: the head is not proven to belong to the audited log.
+ * - `message`: a field of the expected message differs from the signed one.
+ * - `erasure`: the proof of the erasure is invalid, or is for another message.
  */
-export function verifyMessageProof(document: unknown): ProvenMessage | Refused {
+export function verifyMessageProof(document: unknown, expected?: Expectations): ProvenMessage | Refused;
+/** As a callback of `map`, which also passes an index. */
+export function verifyMessageProof(document: unknown): ProvenMessage | Refused;
+export function verifyMessageProof(document: unknown, expected: Expectations = {}): ProvenMessage | Refused {
   return refusable(() => {
     const proof = requireDocument(messageProofSchema, document);
-    const { origin, seq } = proof;
-    const entry = entryOf(proof);
-    const head = signedHeadOf(proof.head);
-    requireEqual('origin', { document: origin, head: head.origin, ...(entry && { entry: entry.origin }) });
-    requireEqual('seq', { document: seq, ...(entry && { entry: entry.seq }) });
-    requireEqual('tree size', { document: proof.treeSize, head: head.size });
-    const path = proof.path.map(fromHex);
-    const leafHash = fromHex(proof.id);
-    if (!verifyInclusion({ hash, leafHash, index: seq, size: head.size, path, root: head.root })) {
-      throw new Refusal('path', `The path does not lead from entry ${seq} to the root of ${head.size} entries.`);
+    const { message, id = message?.id } = expected;
+    if (id !== undefined && id !== proof.id) {
+      throw new Refusal('id', `The proof is for ${proof.id}, expected one for ${id}.`);
     }
-    requireSigned(head, 'head');
-    return { valid: true, origin, seq, entry };
+    const entry = includedEntry(proof);
+    const known = {
+      id: id !== undefined,
+      origin: checkOrigin(proof, expected),
+      history: checkHistory(proof, expected),
+    };
+    if (message !== undefined) requireFields(message, proof.id, entry);
+    const erasure = entry === undefined ? erasureOf(proof, expected) : undefined;
+    const checked: Step[] = entry === undefined ? ['document'] : ['document', 'id', 'entry'];
+    checked.push('position', 'path', 'public-key', 'signature');
+    checked.push(...(['origin', 'history'] as const).filter((step) => known[step]));
+    if (message !== undefined) checked.push('message');
+    if (erasure !== undefined) checked.push('erasure');
+    const takenOnTrust = (['id', 'origin', 'history'] as const).filter((what) => !known[what]);
+    const { origin, seq } = proof;
+    return { valid: true, origin, seq, entry, content: contentOf(entry, erasure), erasure, checked, takenOnTrust };
   });
 }
 
-/** The entry that hashes to the id; undefined if it has been erased. */
-function entryOf({ id, entry }: MessageProof): Entry | undefined {
-  if (typeof entry !== 'string') return undefined;
-  const bytes = fromBase64(entry);
-  const leafHash = hash.leaf(bytes);
-  if (toHex(leafHash) !== id) {
-    throw new Refusal('id', `The entry's bytes hash to ${toHex(leafHash)}, expected the id ${id}.`);
-  }
-  return decoded('entry', () => decodeEntry(bytes));
+function contentOf(entry: Entry | undefined, erasure: Entry | undefined): ProvenMessage['content'] {
+  if (entry !== undefined) return 'shown';
+  return erasure === undefined ? 'not-shown' : 'erased';
 }
 
-/** Decodes text that the schema has accepted as base64. `Uint8Array.fromBase64` is missing before Node 25. */
-function fromBase64(text: string): Uint8Array {
-  const binary = atob(text);
-  if (btoa(binary) !== text) throw new Refusal('document', 'entry: expected base64 whose unused bits are zero.');
-  return Uint8Array.from(binary, (character) => character.charCodeAt(0));
+/** Returns false if there is nothing to compare with, and throws a `Refusal` for an origin that is not trusted. */
+function checkOrigin({ origin }: MessageProof, { origins, state }: Expectations): boolean {
+  if (origins === undefined && state === undefined) return false;
+  const audited = [...(state?.keys ?? []), ...(state?.logs.map(({ head }) => head) ?? [])];
+  if (origins?.includes(origin) || audited.some((one) => one.origin === origin)) return true;
+  throw new Refusal('origin', `Origin ${origin} is not among the trusted ones.`);
 }
 
-function requireEqual(what: string, found: Readonly<Record<string, string | number>>): void {
-  if (new Set(Object.values(found)).size > 1) {
-    const places = Object.entries(found).map(([place, value]) => `${value} in the ${place}`);
-    throw new Refusal('position', `Expected the same ${what} everywhere, found ${places.join(', ')}.`);
-  }
+/** Returns false if nothing connects the head with an audited one, and throws a `Refusal` if the connection fails. */
+function checkHistory({ head }: MessageProof, { state, consistency }: Expectations): boolean {
+  const audited = state?.logs.find((log) => log.head.origin === head.origin)?.head;
+  const path = audited?.size === head.size ? [] : consistency?.path;
+  if (audited === undefined || path === undefined) return false;
+  const [older, newer] = audited.size < head.size ? [audited, head] : [head, audited];
+  const growth = verifyConsistencyProof({ older, newer, path });
+  if (growth.valid) return true;
+  throw new Refusal('history', growth.reason);
+}
+
+function requireFields(message: ShownMessage, id: string, entry: Entry | undefined): void {
+  if (entry === undefined) throw new Refusal('message', 'The proof has no content to compare the message with.');
+  // GraphQL returns null for a message that it does not have, and programs without types pass that on.
+  if (typeof message !== 'object' || message === null) throw new Refusal('message', 'There is no message to compare.');
+  const fields = differingFields(message, id, entry);
+  if (fields.length > 0)
+    throw new Refusal('message', `The message differs from the signed one in: ${fields.join(', ')}.`);
+}
+
+function erasureOf({ id, erasure }: MessageProof, { origins, state }: Expectations): Entry | undefined {
+  if (erasure === undefined || erasure === null) return undefined;
+  const record = verifyMessageProof(erasure, { origins, state });
+  if (!record.valid) throw new Refusal('erasure', record.reason);
+  const { entry } = record;
+  const erased = entry === undefined ? [] : decoded('erasure', () => erasedIn(entry.topic, entry.body));
+  if (erased.some((message) => message.id === id)) return entry;
+  throw new Refusal('erasure', `Entry ${record.seq} of origin ${record.origin} does not request the erasure of ${id}.`);
 }

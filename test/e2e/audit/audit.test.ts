@@ -11,7 +11,9 @@ import { createClient, type Transport } from '@connectrpc/connect';
 import { createGrpcTransport, Http2SessionManager } from '@connectrpc/connect-node';
 import { Audit } from '@grapevine/bff-service/generated/grapevine/v1/audit_pb.ts';
 import { connect, type Grapevine } from '@grapevine/client/connect.ts';
+import { auditLogs } from '@grapevine/shared/audit/audit-logs.ts';
 import { verifyConsistencyProof } from '@grapevine/shared/verifier/verify-consistency.ts';
+import { verifyMessageProof } from '@grapevine/shared/verifier/verify-message.ts';
 import { runCommand } from '../../../cli/src/commands/command.fixture.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
@@ -122,7 +124,7 @@ test('the scope cluster:audit allows no other operation', async () => {
     idempotencyKey: 'k',
   };
   for (const [name, call] of await publishedOperations(cluster.gateway, grpc)) {
-    if (!/audit|heads|consistencyProof|checkpoint/i.test(name))
+    if (!/audit|statement|heads|consistencyProof|checkpoint/i.test(name))
       assert.equal(await call(token, values), 'FORBIDDEN', name);
   }
 });
@@ -143,6 +145,79 @@ test('audits pass across erasure and retention', async () => {
   assert.equal(second.code, 0);
   assert.match(second.stdout, /^passed: every log has only grown/);
   assert.notEqual(await readFile(state, 'utf8'), remembered);
+});
+
+test('audits find nothing but lag while both nodes write', async () => {
+  let isWriting = true;
+  const writers = nodes.map(async (node) => {
+    while (isWriting) await node.publish({ messages: [{ topic: 'busy', body: 'text' }] });
+  });
+  const reports = [];
+  try {
+    while (reports.filter(({ verdict }) => verdict === 'passed').length < 3) {
+      reports.push(await auditLogs(auditor, { state: reports.at(-1)?.state, nowMs: 0 }));
+      assert.deepEqual(
+        reports.at(-1).findings.filter(({ kind }) => kind !== 'behind'),
+        [],
+      );
+      assert.ok(reports.length < 10, 'audits pass under load');
+    }
+  } finally {
+    isWriting = false;
+    await Promise.all(writers);
+  }
+});
+
+test('cluster:read shows a statement, but not its heads', async () => {
+  const reader = await tokenOf(cluster.dataDir, 'support', { scope: 'cluster:read cluster:inspect' });
+  const codeOf = async (fields, nonce = '0'.repeat(32)) => {
+    const query = `{ nodeStatement(node: "node-1", nonce: "${nonce}") { ${fields} } }`;
+    const { body } = await request(`${cluster.gateway}/web/graphql`, { token: reader, json: { query } });
+    return body.errors?.[0].extensions.code;
+  };
+  const codes = await Promise.all([codeOf('root'), codeOf('heads { root }'), codeOf('root', 'a b')]);
+  assert.deepEqual(codes, [undefined, 'FORBIDDEN', 'INVALID_ARGUMENT']);
+});
+
+test('a receipt is checked without the cluster, and exported keys are used by another auditor', async () => {
+  const [receipt, state, keys, other] = ['receipt', 'state', 'keys', 'other'].map((name) =>
+    join(cluster.dataDir, `${name}.json`),
+  );
+  const online = (...args) => runCommand([...args, '--url', cluster.gateway, '--token', cluster.tokens.operator]);
+  await untilRootsEqual(nodes);
+  assert.match((await online('audit', '--state', state, '--export-keys', keys)).stdout, /Taken on trust/);
+  const pinned = await online('audit', '--state', other, '--keys', keys);
+  assert.deepEqual([pinned.code, pinned.stdout.includes('Taken on trust')], [0, false]);
+  const published = await online('publish', 'paid', 'text', '--key', 'k', '--header', 'a=b', '--receipt', receipt);
+  assert.equal(published.stderr, '');
+  const id = published.stdout.trim();
+  const offline = async (...args) => (await runCommand(['verify', ...args, '--receipt', receipt])).code;
+  assert.equal(await offline(id, '--state', state), 0);
+  assert.equal(await offline(id, '--state', `${state}.absent`), 1);
+  assert.equal(await offline(id, '--origin', '0'.repeat(32)), 1);
+  assert.equal(await offline('0'.repeat(64)), 1);
+  const { stdout } = await online('verify', id, '--state', state, '--save', other, '--json');
+  assert.deepEqual([JSON.parse(stdout).takenOnTrust, JSON.parse(await readFile(other, 'utf8')).id], [[], id]);
+});
+
+test('the record of an erasure is not shown to other readers of the topic', async () => {
+  const clientOf = async (name, scope) => {
+    const own = await tokenOf(cluster.dataDir, name, { scope });
+    return resources.adopt(connect({ url: cluster.gateway, token: own }), (one) => one.close());
+  };
+  const clients = await Promise.all([
+    clientOf('ada', 'messages:read:room messages:post:room'),
+    clientOf('moderator', 'messages:read:room messages:erase:room'),
+    clientOf('bob', 'messages:read:room messages:post:room'),
+  ]);
+  const { id } = await clients[0].publish('room', 'text');
+  await clients[0].erase(id);
+  await untilRootsEqual(nodes);
+  const proofs = await Promise.all(clients.map((client) => client.proof(id)));
+  assert.deepEqual(
+    proofs.map((proof) => verifyMessageProof(proof).content),
+    ['erased', 'erased', 'not-shown'],
+  );
 });
 
 test('a damaged state is an error, and stays as it is', async () => {

@@ -15,22 +15,24 @@ import { untilRootsEqual } from '../node-api.ts';
 import { MixedCluster } from '../previous-release/mixed-cluster.ts';
 import { tokenOf } from '../revocation/credentials.ts';
 
-const released = releasedCheckout('0.2.0');
+const released = releasedCheckout('0.3.0');
 const names = ['node-1', 'node-2', 'node-3'];
+const nonce = '0'.repeat(32);
 const deadlineMs = 120_000;
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
 let dataDir: string;
 let cluster: MixedCluster;
+let isUpgraded = false;
 let token: string;
 let auditor: Grapevine['audit'];
 
 before(async () => {
   ({ path: dataDir } = resources.use(await temporaryFolder()));
   cluster = resources.use(await MixedCluster.create(dataDir));
-  await run(names, released);
-  await run(['bff-web', 'bff-mobile', 'bff-service']);
+  await run([...names, 'bff-web'], released);
+  await run(['bff-mobile', 'bff-service']);
   await run(['gateway']);
   token = await tokenOf(dataDir, 'auditor', { scope: 'cluster:audit' });
   auditor = resources.adopt(connect({ url: cluster.gateway, token }), (one) => one.close()).audit;
@@ -48,6 +50,10 @@ async function publishEverywhere() {
 /** Audits once the BFF reaches the running nodes: it finds a restarted one only after a while. */
 async function audit(running = names, ...flags: string[]) {
   for (const name of running) await until(`${name} is reached`, () => auditor.heads(name), deadlineMs);
+  for (const name of isUpgraded ? running : []) {
+    const listsAll = ({ members }) => running.every((other) => members.some((member) => member.name === other));
+    await until(`${name} signs`, () => auditor.statement(name, nonce).then(listsAll), deadlineMs);
+  }
   await until(
     'the running nodes are listed',
     async () => {
@@ -70,17 +76,22 @@ async function audit(running = names, ...flags: string[]) {
   return { ...report, ending, kinds: report.findings.map(({ kind }) => kind) };
 }
 
-async function assertPasses(logs: number) {
-  const report = await audit();
+async function assertPasses(logs: number, ...flags: string[]) {
+  const report = await audit(names, ...flags);
   assert.deepEqual([report.ending, report.findings, report.logs], [0, [], logs]);
 }
 
-test('passes with nodes of the previous release, and after their restart with this one', async () => {
+test('passes with nodes of the previous release on request, and after their restart with this one', async () => {
   await publishEverywhere();
-  await assertPasses(3);
+  const { ending, kinds, unsigned } = await audit();
+  assert.deepEqual([ending, new Set(kinds), unsigned], [2, new Set(['unsigned']), names]);
+  await assertPasses(3, '--allow-unsigned');
+  await run(['bff-web', 'node-1']);
   await publishEverywhere();
-  await assertPasses(3);
-  await assert.rejects(auditor.checkpoint('node-1', (await cluster.nodes[0].root()).origin), { code: 'NOT_FOUND' });
+  await until('node-1 signs', () => auditor.statement('node-1', nonce), deadlineMs);
+  await assertPasses(3, '--allow-unsigned');
+  assert.deepEqual((await audit()).unsigned, ['node-2', 'node-3']);
+  isUpgraded = true;
   await run(names);
   await publishEverywhere();
   await assertPasses(3);
@@ -96,13 +107,15 @@ test('a node that is down is no failure, neither of the audit nor of the API', a
   }
 });
 
-test('passes after a node was replaced, whose log the others sign as checkpoints', async () => {
+test('reports the key of a replaced node, whose log the others sign as checkpoints', async () => {
   const { origin } = (await auditor.nodes()).at(-1);
   await rm(join(dataDir, 'node-3'), { recursive: true });
   await run(['node-3']);
   await publishEverywhere();
-  await assertPasses(4);
   const successor = (await cluster.nodes[2].root()).origin;
+  const { ending, findings } = await audit();
+  assert.deepEqual([ending, findings], [2, [{ kind: 'new-key', node: 'node-3', origin: successor }]]);
+  await assertPasses(4, '--accept-key', successor);
   const { note } = await auditor.checkpoint('node-3', origin);
   assert.match(note, new RegExp(`^grapevine/${origin}\n.*\n\n— grapevine/${successor} `, 's'));
 });
@@ -153,8 +166,11 @@ test('fails after all nodes have lost their data, until the loss is accepted', a
   for (const name of names) await rm(join(dataDir, name), { recursive: true });
   await run(names);
   const { ending, kinds, findings } = await audit();
-  assert.deepEqual([ending, new Set(kinds)], [1, new Set(['lost'])]);
+  assert.deepEqual([ending, new Set(kinds)], [1, new Set(['lost', 'new-key'])]);
   await untilRootsEqual(cluster.nodes, deadlineMs);
-  const accepted = await audit(names, ...findings.flatMap(({ origin }) => ['--accept', origin]));
+  const accepted = await audit(
+    names,
+    ...findings.flatMap(({ kind, origin }) => [kind === 'lost' ? '--accept' : '--accept-key', origin]),
+  );
   assert.equal(accepted.ending, 0);
 });

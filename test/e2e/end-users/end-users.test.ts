@@ -44,7 +44,7 @@ const uses = {
     GraphQL: `cluster clusterChanged messageSeen forget repair setMessageSchema removeMessageSchema queueGroup queueGroups
       unsettledMessages deadLetters defineQueueGroup removeQueueGroup replayQueueGroup redriveDeadLetters
       redriveDeadLetter discardDeadLetter revoke revocations limitedPrincipals
-      auditNodes signedHeads consistencyProof checkpoint`,
+      auditNodes nodeStatement signedHeads consistencyProof checkpoint`,
     REST: `getConsistency setSchema removeSchema listGroups inspectGroup defineGroup removeGroup replayGroup listDeadLetters
       redriveDeadLetters redriveDeadLetter discardDeadLetter revoke listRevocations listAuditNodes listHeads getConsistencyProof getCheckpoint`,
     gRPC: `Cluster/Consistency Cluster/Compare Queues/Define Queues/Remove Queues/Lease Queues/Settle Queues/Extend Queues/Work

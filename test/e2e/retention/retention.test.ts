@@ -85,13 +85,13 @@ test('bodies are erased on every node, by age and by size, and all nodes show th
 test('erased messages are reported as erased, and their position can still be verified', async () => {
   const mobile = new MobileClient(cluster.gateway, cluster.tokens.mobile);
   await assert.rejects(mobile.message(ids.brief[0] ?? ''), { status: 410, code: 'ERASED' });
-  for (const [id, outcome] of [
-    [ids.brief[7], /, erased$/m],
-    [ids.capped[0], /, erased$/m],
-    [ids.capped[13], /in capped/],
+  for (const [id, code, outcome] of [
+    [ids.brief[7], 5, /^content not shown: entry /m],
+    [ids.capped[0], 5, /^content not shown: entry /m],
+    [ids.capped[13], 0, /in capped/],
   ] as const) {
     const { ending, stdout, stderr } = await grapevine('verify', id ?? '', '--data-dir', dataDir);
-    assert.equal(ending, 0, `${stdout}${stderr}`);
+    assert.equal(ending, code, `${stdout}${stderr}`);
     assert.match(stdout, outcome);
   }
 });
@@ -106,7 +106,7 @@ test('every data folder is sound; a node that lost its own copies the erased for
   await untilTopicsAre((found) => found.get('capped') === 10 && found.get('kept') === 6 && found.size === 2);
   for (const node of nodes) assert.equal(await erasedBy(node, 'brief*'), 0, `${node.name} got bodies that were gone`);
   const { ending, stdout } = await grapevine('verify', ids.brief[3] ?? '', '--data-dir', dataDir);
-  assert.equal(ending, 0, stdout);
+  assert.equal(ending, 5, stdout);
   await stopAndCheck();
 });
 

@@ -1,16 +1,32 @@
-/** The state of an auditor, and the folder of evidence beside it. */
-import { mkdir } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
-import type { AuditReport, Finding } from '@grapevine/shared/verifier/audit/report.ts';
+/** The state of an auditor, the folder of evidence beside it, and the file with the keys of the nodes. */
+import { join } from 'node:path';
+import { decodeKeys, decodeState } from '@grapevine/shared/verifier/audit/audit-state.ts';
+import type { AuditReport, AuditState, Finding, PinnedKey } from '@grapevine/shared/verifier/audit/report.ts';
 import { CommandError } from '../../command-error.ts';
-import { writePrivateFile } from '../../files/private-file.ts';
 import { readIfExists } from '../../files/read-if-exists.ts';
+import { writeJson } from '../../files/write-json.ts';
 
-/** Returns the JSON in the file; undefined before the first audit. A damaged file is an error, because a new start would forget history. */
-export async function readState(path: string): Promise<unknown> {
+/** Returns undefined before the first audit. A damaged file is an error, because a new start would forget history. */
+export function readState(path: string): Promise<AuditState | undefined> {
+  return readJson(path, decodeState);
+}
+
+/** Reads a file that `exportKeys` has written. Throws `CommandError`. */
+export async function readKeys(path: string): Promise<readonly PinnedKey[]> {
+  const keys = await readJson(path, decodeKeys);
+  if (keys === undefined) throw new CommandError(`there is no file ${path}; audit --export-keys writes one.`);
+  return keys;
+}
+
+export async function exportKeys(path: string, { keys }: AuditState): Promise<void> {
+  if (keys === undefined) throw new CommandError('there are no keys to export, because no node has signed.');
+  await writeJson(path, keys);
+}
+
+async function readJson<T>(path: string, decode: (json: unknown) => T): Promise<T | undefined> {
   try {
     const text = await readIfExists(path);
-    return text === undefined ? undefined : JSON.parse(text);
+    return text === undefined ? undefined : decode(JSON.parse(text));
   } catch (error) {
     throw new CommandError(`cannot read ${path}: ${(error as Error).message}.`);
   }
@@ -42,14 +58,5 @@ function evidenceName(finding: Finding): string | undefined {
       return `invalid-${finding.origin}-${finding.node}`;
     default:
       return undefined;
-  }
-}
-
-async function writeJson(path: string, value: object): Promise<void> {
-  try {
-    await mkdir(dirname(path), { recursive: true });
-    await writePrivateFile(path, `${JSON.stringify(value, undefined, 2)}\n`);
-  } catch (error) {
-    throw new CommandError(`cannot write ${path}: ${(error as Error).message}.`);
   }
 }

@@ -8,12 +8,13 @@ import { requireLog } from './require-log.ts';
 export function logHandlers(
   service: NodeFacade,
   treeHash: TreeHash,
-): Handlers<'heads' | 'checkpoint' | 'root' | 'originRoot' | 'proveConsistency' | 'subtree'> {
+): Handlers<'heads' | 'statement' | 'checkpoint' | 'root' | 'originRoot' | 'proveConsistency' | 'subtree'> {
   return {
     heads({ after, limit }) {
       const all = service.heads();
       return after === undefined && limit === undefined ? all : { ...all, heads: headsAfter(all.heads, after, limit) };
     },
+    statement: ({ nonce }) => service.statement(nonce),
     checkpoint({ id: origin }) {
       const isEmpty = origin === service.origin && service.head(origin) === undefined;
       const empty = { origin, size: 0, root: emptyRoot(), hlc: 0n };

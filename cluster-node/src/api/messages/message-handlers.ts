@@ -15,6 +15,7 @@ import { awaitPlace, resumeVector } from '../consistency.ts';
 import { type Handlers, responded } from '../dispatcher.ts';
 import { messageProof, type ProvablePlace } from './message-proof.ts';
 import { countThatFits } from './response-size.ts';
+import { visibleErasure } from './visible-erasure.ts';
 
 export function messageHandlers(
   service: NodeFacade,
@@ -44,7 +45,12 @@ export function messageHandlers(
       const stored = views.message(id);
       const [message] = stored === undefined ? [] : await service.bodies.complete([stored]);
       const { origin, seq } = message?.entry ?? requirePlace(views, service.name, id);
-      return messageProof(service, treeHash, { id, origin, seq, entry: message?.entry });
+      const proof = messageProof(service, treeHash, { id, origin, seq, entry: message?.entry });
+      const erasure = message === undefined ? visibleErasure(service.views, identity, id) : undefined;
+      const [record] = erasure === undefined ? [] : await service.bodies.complete([erasure]);
+      if (record === undefined) return proof;
+      const place = { id: record.id, origin: record.entry.origin, seq: record.entry.seq, entry: record.entry };
+      return { ...proof, erasure: messageProof(service, treeHash, place) };
     },
     async sync({ limit, erasures, newestPerKey, ...query }, { identity }) {
       const since = (await resumeVector(service, query.since)) ?? new Map();

@@ -1,5 +1,6 @@
 import type { ErasedMessage } from '@grapevine/shared/contracts/node-api.ts';
-import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/log/bytes.ts';
+import { ByteWriter, toHex } from '@grapevine/shared/log/bytes.ts';
+import { erasedIn, erasureVersion } from '@grapevine/shared/log/erasure-record.ts';
 import { erasuresTopic, recordMark, resultsTopic } from '@grapevine/shared/log/internal-topics.ts';
 import { hashAt, hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { EntryDraft } from '../../replication/core/entry-draft.ts';
@@ -8,7 +9,6 @@ import type { CheckedSegment } from '../store/log-store.ts';
 import { EndedRepetitions } from './ended-repetitions.ts';
 import type { Views } from './views.ts';
 
-const version = 1;
 const textEncoder = new TextEncoder();
 /** The id, and the length and name of the topic. */
 const maxItemBytes = hashLength + 1 + 255;
@@ -17,7 +17,7 @@ const maxItemBytes = hashLength + 1 + 255;
 export function erasureRecord(requester: string, messages: readonly ErasedMessage[]): EntryDraft {
   const writer = new ByteWriter(2 + messages.length * maxItemBytes);
   writer.u8(recordMark);
-  writer.u8(version);
+  writer.u8(erasureVersion);
   for (const { id, topic } of messages) {
     const name = textEncoder.encode(topic);
     writer.hex(id);
@@ -39,13 +39,7 @@ export function withCopies(views: Pick<Views, 'copiesOf' | 'topicOfMessage'>, id
 
 /** Returns the messages that a record erases; none if the entry is not such a record. */
 export function erasedBy({ topic, body }: LocalEntry): ErasedMessage[] {
-  if (topic !== erasuresTopic || body?.[0] !== recordMark || body[1] !== version) return [];
-  const reader = new ByteReader(body.subarray(2));
-  const messages: ErasedMessage[] = [];
-  while (reader.remaining > 0) {
-    messages.push({ id: toHex(reader.bytes(hashLength)), topic: reader.utf8(reader.u8()) });
-  }
-  return messages;
+  return body === undefined ? [] : erasedIn(topic, body);
 }
 
 export interface DueErasure {
@@ -61,6 +55,8 @@ export interface DueErasure {
 export class RequestedErasures {
   /** The topics of the messages, by id. */
   readonly #topics = new Map<string, string>();
+  /** Where a record that names each of these messages is, by id. */
+  readonly #records = new Map<string, Pick<LocalEntry, 'origin' | 'seq'>>();
   /** How many of these messages each principal was the first to erase. */
   readonly #countsByRequester = new Map<string, number>();
   /** Ids in requests that are being written. */
@@ -115,6 +111,11 @@ export class RequestedErasures {
     return this.#topics.get(id) || undefined;
   }
 
+  /** Returns the place of a record that requests the erasure of the message. */
+  recordOf(id: string): Pick<LocalEntry, 'origin' | 'seq'> | undefined {
+    return this.#records.get(id);
+  }
+
   /** Adds the messages that `entry` erases, if it is an erasure record. `isNew` is false for records from before the start. */
   add(entry: LocalEntry, isNew: boolean): void {
     this.endedRepetitions.add(entry);
@@ -122,6 +123,7 @@ export class RequestedErasures {
       const isFirst = !this.#topics.has(id);
       if (isFirst) this.#countsByRequester.set(entry.author, this.countOf(entry.author) + 1);
       if (isFirst || topic !== '') this.#topics.set(id, topic);
+      if (isFirst) this.#records.set(id, { origin: entry.origin, seq: entry.seq });
       this.#unflushed.delete(id);
       this.addDue({ id, isNew });
     }

@@ -142,6 +142,13 @@ export class StoredViews implements Views {
     return this.message(id)?.entry.topic ?? this.#erasures.topicOf(id);
   }
 
+  erasureOf(id: string): StoredEntry | undefined {
+    const place = this.#erasures.recordOf(id);
+    if (place === undefined) return undefined;
+    const firstSeq = this.#segments.startOf(place.origin, place.seq);
+    return firstSeq === undefined ? undefined : this.#segments.entry(place.origin, firstSeq, place.seq);
+  }
+
   copiesOf(id: string): readonly string[] {
     const { topic, author, idempotencyKey } = this.message(id)?.entry ?? {};
     if (author === undefined || idempotencyKey === undefined) return [id];

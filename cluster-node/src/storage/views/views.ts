@@ -71,6 +71,8 @@ export interface Views {
   earlierOfKey(key: KeyOfTopic, before: TopicPlace): IteratorObject<StoredEntry>;
   /** The number of messages whose erasure was requested: by anyone, and first by `requester`. */
   erasedCounts(requester: string): { readonly all: number; readonly own: number };
+  /** A record that requests the erasure of the message, if this node has one. */
+  erasureOf(id: string): StoredEntry | undefined;
   /** Whether a message that is erased had replaced the repeated message `id` for this group. */
   hasEnded(id: string, group: string): boolean;
   entry(origin: string, seq: number): StoredEntry | undefined;

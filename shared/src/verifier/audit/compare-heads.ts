@@ -1,10 +1,13 @@
 /** Proves that the heads of one log belong to one history. */
+import type { PrefixProof } from '../../contracts/audit.ts';
 import type { SignedHeadJson } from '../../contracts/node-api.ts';
 import { nobleHeadVerifier } from '../../log/head.ts';
 import { signedHeadOf } from '../signed-head.ts';
 import { verifyConsistencyProof, verifyForkProof } from '../verify-consistency.ts';
 import type { AuditedNodes } from './audited-nodes.ts';
-import type { Fork, InvalidResponse } from './report.ts';
+import type { Fork, InvalidResponse, Pruned } from './report.ts';
+
+type Conflict = Fork | InvalidResponse | Pruned;
 
 /** A signed head, and the nodes that showed it: none if it is only remembered. */
 export interface ShownHead {
@@ -15,7 +18,7 @@ export interface ShownHead {
 export interface Comparison {
   /** The largest head of any node. Unless there are findings, its log begins with those of all heads up to its size. */
   readonly largest: ShownHead | undefined;
-  readonly findings: readonly (Fork | InvalidResponse)[];
+  readonly findings: readonly Conflict[];
 }
 
 /** Compares the heads of the responding nodes, and the remembered one. Equal heads need no request. */
@@ -24,7 +27,7 @@ export async function compareHeads(
   origin: string,
   remembered: SignedHeadJson | undefined,
 ): Promise<Comparison> {
-  const findings: (Fork | InvalidResponse)[] = [];
+  const findings: Conflict[] = [];
   const signed: ShownHead[] = [];
   for (const shown of distinctHeads(nodes, origin)) {
     const { head } = shown;
@@ -60,22 +63,34 @@ function distinctHeads(nodes: AuditedNodes, origin: string): Iterable<ShownHead>
   return distinct.values();
 }
 
-/** Asks the first node that showed the newer head for the proof. */
+/** Asks the first node that showed the newer head for the proof. Nodes prune at their own times, so others may help. */
 async function comparePair(
   nodes: AuditedNodes,
+  older: ShownHead,
+  newer: ShownHead,
+): Promise<'consistent' | 'no response' | Conflict> {
+  const { origin, size, root } = newer.head;
+  const [first = ''] = newer.nodes;
+  if (older.head.size === size) return judge(first, older, newer, { root, path: [] });
+  for (const node of new Set([first, ...nodes.responding])) {
+    const prefix = await nodes.proof(node, origin, older.head.size, size);
+    if (typeof prefix === 'object') return judge(node, older, newer, prefix);
+    if (prefix === undefined && node === first) return 'no response';
+  }
+  return { kind: 'pruned', origin, size: older.head.size };
+}
+
+function judge(
+  node: string,
   { head: older, nodes: olderAt }: ShownHead,
   { head: newer, nodes: newerAt }: ShownHead,
-): Promise<'consistent' | 'no response' | Fork | InvalidResponse> {
+  prefix: PrefixProof,
+): 'consistent' | Conflict {
   const { origin } = newer;
-  const [node = ''] = newerAt;
-  const prefix =
-    older.size === newer.size
-      ? { root: newer.root, path: [] }
-      : await nodes.proof(node, origin, older.size, newer.size);
-  if (prefix === undefined) return 'no response';
   const proof = { older, newer, ...prefix };
-  const growth = verifyConsistencyProof(proof);
-  if (growth.valid) return 'consistent';
-  if (!verifyForkProof(proof).valid) return { kind: 'invalid', node, origin, reason: growth.reason, document: proof };
+  const claimsGrowth = prefix.root === older.root;
+  const result = claimsGrowth ? verifyConsistencyProof(proof) : verifyForkProof(proof);
+  if (!result.valid) return { kind: 'invalid', node, origin, reason: result.reason, document: proof };
+  if (claimsGrowth) return 'consistent';
   return { kind: olderAt.length === 0 ? 'rewritten' : 'forked', origin, proof, olderAt, newerAt };
 }

@@ -19,10 +19,21 @@ export interface KnownLog {
   readonly missingSinceMs?: number | undefined;
 }
 
+/** The key with which a node must sign. */
+export interface PinnedKey {
+  readonly name: string;
+  /** The hash of the public key. */
+  readonly origin: string;
+  /** True until the node has signed a statement: so far, only other nodes have named its key. */
+  readonly unsigned?: boolean | undefined;
+}
+
 /** What an audit passes to the next one. */
 export interface AuditState {
   readonly version: 1;
   readonly logs: readonly KnownLog[];
+  /** Absent until a node has signed. */
+  readonly keys?: readonly PinnedKey[] | undefined;
 }
 
 /** `path` proves that the newer log had `root` at the size of the older head, which has another root. */
@@ -53,7 +64,7 @@ export interface Loss {
   readonly size: number;
 }
 
-/** A node returned a head or proof that does not verify. Responses are not signed, so this proves nothing to others. */
+/** A statement, head or proof does not verify. Anyone on the way may have changed it, so this convicts no node. */
 export interface InvalidResponse {
   readonly kind: 'invalid';
   readonly node: string;
@@ -69,17 +80,44 @@ export interface Unreachable {
   readonly reason: string;
 }
 
-/** A node lacks entries that an earlier audit saw, and that another node has. */
+/** A node lacks entries that another node had when the audit began. */
 export interface Behind {
   readonly kind: 'behind';
   readonly node: string;
   readonly entries: number;
 }
 
-export type Finding = Fork | Loss | InvalidResponse | Unreachable | Behind;
+/** The nodes say that they have pruned the hashes that connect a head with the newest one. That is only their word. */
+export interface Pruned {
+  readonly kind: 'pruned';
+  readonly origin: string;
+  /** The size of the older head. */
+  readonly size: number;
+}
+
+/** `new-key`: a node has signed with a key that is not pinned. `missing-key`: a pinned node is no member any more. */
+export interface ChangedKey {
+  readonly kind: 'new-key' | 'missing-key';
+  readonly node: string;
+  readonly origin: string;
+}
+
+/** The statements disagree about who is a member, as they do for a moment after a node has joined. */
+export interface Disputed {
+  readonly kind: 'disputed';
+  readonly reason: string;
+}
+
+/** A node has shown heads without a statement, as those of release 0.3.0 do. */
+export interface Unsigned {
+  readonly kind: 'unsigned';
+  readonly node: string;
+}
+
+export type Finding = Fork | Loss | InvalidResponse | Pruned | Unreachable | ChangedKey | Disputed | Unsigned | Behind;
 
 /** From the worst to the best. */
-export const verdicts = ['failed', 'incomplete', 'behind', 'passed'] as const;
+export const verdicts = ['failed', 'pruned', 'incomplete', 'behind', 'passed'] as const;
 export type Verdict = (typeof verdicts)[number];
 
 export const verdictOf: Readonly<Record<Finding['kind'], Verdict>> = {
@@ -87,6 +125,11 @@ export const verdictOf: Readonly<Record<Finding['kind'], Verdict>> = {
   rewritten: 'failed',
   lost: 'failed',
   invalid: 'failed',
+  pruned: 'pruned',
+  'new-key': 'incomplete',
+  'missing-key': 'incomplete',
+  disputed: 'incomplete',
+  unsigned: 'incomplete',
   missing: 'incomplete',
   unreachable: 'incomplete',
   behind: 'behind',
@@ -98,6 +141,8 @@ export interface AuditReport {
   readonly findings: readonly Finding[];
   /** The names of all nodes. */
   readonly nodes: readonly string[];
+  /** The nodes that responded without a statement. Their heads may be old, incomplete or those of another node. */
+  readonly unsigned: readonly string[];
   /** Pass it to the next audit, whatever the verdict. It keeps the heads that a finding contradicts. */
   readonly state: AuditState;
 }

@@ -1,11 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { toHex } from '../../log/bytes.ts';
+import { nodeRoot } from '../../log/node-root.fixture.ts';
+import { signStatement } from '../../log/statement.ts';
 import { referenceConsistency, referenceRoot } from '../../merkle/reference-tree.fixture.ts';
 import { nobleTreeHash as hash } from '../../merkle/tree-hash.ts';
 import { Origin } from '../origin.fixture.ts';
+import { signedHeadOf } from '../signed-head.ts';
 import { verifyForkProof } from '../verify-consistency.ts';
-import { AuditStateError, auditLogs } from './audit-logs.ts';
+import { AuditStateError } from './audit-state.ts';
+import { runAudit } from './run-audit.ts';
 
 const [origin, other] = [new Origin(1), new Origin(2)];
 const day = 86_400_000;
@@ -34,10 +38,12 @@ function clusterOf(nodes) {
   };
 }
 
+let nonces = 0;
 const audit = (nodes, previous?, options = {}, replaced = {}) =>
-  auditLogs(
+  runAudit(
     { ...clusterOf(nodes), ...replaced },
     { state: previous && JSON.parse(JSON.stringify(previous.state)), nowMs: 0, ...options },
+    { nonce: () => String(++nonces).padStart(32, '0'), pause: async () => options.onPause?.() },
   );
 const summaryOf = ({ verdict, findings }) => [verdict, ...findings.map(({ kind }) => kind)].join(' ');
 const sizesOf = ({ state }) => state.logs.map(({ head }) => head.size).sort((a, b) => a - b);
@@ -135,4 +141,100 @@ test('rejects a damaged state', async () => {
   const unsigned = { version: 1, logs: [{ head: { ...origin.head(3), size: 2 }, nodes: [] }] };
   for (const state of [null, {}, unsigned])
     await assert.rejects(audit({ a: [] }, undefined, { state }), AuditStateError);
+});
+
+const third = new Origin(3);
+
+/** Makes the nodes sign statements with these keys. Each lists all that have a key as members. */
+function signing(nodes, keys = { a: origin, b: other }, unsigned = []) {
+  const members = Object.entries(keys).map(([name, { id }]) => ({ name, origin: id }));
+  return {
+    async statement(node, nonce) {
+      if (!Array.isArray(nodes[node]) || unsigned.includes(node)) throw new Error('no statement');
+      const heads = nodes[node].map(({ of, leaves }) => of.head(leaves.length, leaves));
+      const root = toHex(nodeRoot(hash, heads.map(signedHeadOf)));
+      return { ...signStatement(nonce, { node, members, root }, keys[node].signer), heads };
+    },
+  };
+}
+const signedAudit = (nodes, previous?, options?, ...rest) => audit(nodes, previous, options, signing(nodes, ...rest));
+const both = (size) => ({ a: [log(size)], b: [log(size)] });
+
+test('an empty replica is behind in the first audit, unless it catches up with the start of the audit', async () => {
+  const nodes = { a: [log(3)], b: [] };
+  assert.deepEqual((await signedAudit(nodes)).findings, [{ kind: 'behind', node: 'b', entries: 3 }]);
+  const onPause = () => Object.assign(nodes, { a: [log(9)], b: [log(5)] });
+  assert.equal(summaryOf(await signedAudit(nodes, undefined, { onPause })), 'passed');
+});
+
+test('a stranger cannot catch up in the place of a node', async () => {
+  const [nodes, keys] = [
+    { a: [log(3)], b: [] },
+    { a: origin, b: other },
+  ];
+  const onPause = () => [Object.assign(nodes, both(3)), Object.assign(keys, { b: third })];
+  assert.equal(summaryOf(await signedAudit(nodes, undefined, { onPause }, keys)), 'incomplete unreachable');
+});
+
+test('a hidden node is missed in the first audit, and one key cannot be two nodes', async () => {
+  assert.equal(summaryOf(await signedAudit({ a: [log(3)] })), 'incomplete unreachable');
+  const twice = await signedAudit(both(3), undefined, {}, { a: origin, b: origin });
+  assert.deepEqual([summaryOf(twice), twice.state], ['incomplete disputed', { version: 1, logs: [] }]);
+});
+
+test('a new key and its log are remembered only once the key is accepted or given', async () => {
+  const first = await signedAudit(both(3));
+  const keys = { a: origin, b: third };
+  const replaced = await signedAudit({ a: [log(3)], b: [log(3), log(1, third)] }, first, {}, keys);
+  assert.deepEqual([summaryOf(replaced), replaced.state], ['incomplete new-key', first.state]);
+  const accepted = await signedAudit(both(3), first, { acceptKeys: [third.id] }, keys);
+  assert.equal(summaryOf(await signedAudit(both(3), accepted, {}, keys)), 'passed');
+  const given = { keys: accepted.state.keys };
+  assert.equal(summaryOf(await signedAudit(both(3), first, given, keys)), 'passed');
+  assert.equal(summaryOf(await signedAudit(both(3), undefined, given)), 'incomplete new-key');
+  await assert.rejects(signedAudit(both(3), first, { keys: [] }), AuditStateError);
+});
+
+test('a key is removed only on request, and only if no node lists it any more', async () => {
+  const first = await signedAudit(both(3));
+  const [nodes, accept] = [{ a: [log(3)] }, { acceptKeys: [other.id] }];
+  assert.equal(summaryOf(await signedAudit(nodes, first, accept)), 'incomplete unreachable');
+  assert.equal(summaryOf(await signedAudit(nodes, first, {}, { a: origin })), 'incomplete missing-key unreachable');
+  const { verdict, state } = await signedAudit(nodes, first, accept, { a: origin });
+  assert.deepEqual([verdict, state.keys], ['passed', [{ name: 'a', origin: origin.id }]]);
+});
+
+test('unsigned nodes pass only on request, and never after they have signed', async () => {
+  const mixed = (previous, options) => signedAudit(both(3), previous, options, undefined, ['b']);
+  const first = await mixed(await audit(both(2)), {});
+  assert.equal(summaryOf(first), 'incomplete unsigned');
+  const allowed = await mixed(first, { allowUnsigned: true });
+  assert.deepEqual([allowed.verdict, allowed.unsigned], ['passed', ['b']]);
+  const upgraded = await signedAudit(both(3), allowed);
+  assert.equal(summaryOf(upgraded), 'passed');
+  for (const keys of [undefined, first.state.keys]) {
+    assert.equal(summaryOf(await mixed(upgraded, { allowUnsigned: true, keys })), 'incomplete unreachable');
+  }
+});
+
+test('a state without keys does not get those of another cluster', async () => {
+  const report = await signedAudit({ a: [log(1, third)] }, await audit({ a: [log(3)] }), {}, { a: third });
+  assert.deepEqual([summaryOf(report), sizesOf(report), report.state.keys], ['failed lost', [3], undefined]);
+});
+
+test('says pruned if no node has the proof, and keeps the head until that is accepted', async () => {
+  const first = await signedAudit(both(3));
+  const prunedAt = (names, nodes, options = {}) => {
+    const error = Object.assign(new Error('pruned'), { code: 'PRUNED' });
+    const proof = (node, ...rest) =>
+      names.includes(node) ? Promise.reject(error) : clusterOf(nodes).proof(node, ...rest);
+    return audit(nodes, first, options, { ...signing(nodes), proof });
+  };
+  const late = await prunedAt(['a', 'b'], both(7));
+  assert.deepEqual([summaryOf(late), late.state], ['pruned pruned', first.state]);
+  assert.equal(summaryOf(await prunedAt(['a'], both(7))), 'passed');
+  assert.equal(summaryOf(await prunedAt(['a'], { a: [forked(7)], b: [forked(7)] })), 'failed rewritten');
+  assert.equal(summaryOf(await prunedAt(['a', 'b'], both(3))), 'passed');
+  const accepted = await prunedAt(['a', 'b'], both(7), { accept: [origin.id] });
+  assert.deepEqual([summaryOf(accepted), sizesOf(accepted)], ['passed', [7]]);
 });

@@ -4,7 +4,7 @@ import type { MessageProof } from '@grapevine/shared/contracts/proof.ts';
 import { toHex } from '@grapevine/shared/log/bytes.ts';
 import { hlcToHex } from '@grapevine/shared/log/hlc.ts';
 import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
-import { fakeGateway, runCommand, sendJson } from './command.fixture.ts';
+import { fakeGateway, runCommand, sendJson } from '../command.fixture.ts';
 
 /** Returns a proof for the only entry of a log. */
 function proofOf(name: string): MessageProof {
@@ -38,6 +38,7 @@ async function verify(id: string, inclusionProof: MessageProof | null, ...option
 }
 
 const proof = proofOf('one');
+const takenOnTrust = ['origin', 'history'];
 
 test('a valid proof is printed with every step and its result', async () => {
   const { code, stdout } = await verify(proof.id.toUpperCase(), proof);
@@ -45,23 +46,31 @@ test('a valid proof is printed with every step and its result', async () => {
   assert.equal(stdout.match(/^✔ /gm)?.length, 7);
   assert.match(stdout, new RegExp(`\nvalid: entry 0 of origin ${proof.origin}, by ann in news\n$`));
   const json = JSON.parse((await verify(proof.id, proof, '--json')).stdout);
-  assert.deepEqual(json, { valid: true, origin: proof.origin, seq: 0, topic: 'news', author: 'ann' });
+  assert.deepEqual(json, {
+    valid: true,
+    origin: proof.origin,
+    seq: 0,
+    topic: 'news',
+    author: 'ann',
+    content: 'shown',
+    takenOnTrust,
+  });
 });
 
-test('for an erased message, only the position is proven', async () => {
+test('without content and erasure, only the position is proven', async () => {
   const { code, stdout } = await verify(proof.id, { ...proof, entry: null });
-  assert.equal(code, 0);
+  assert.equal(code, 5);
   assert.equal(stdout.match(/^✔ /gm)?.length, 5);
-  assert.match(stdout, new RegExp(`\nvalid: entry 0 of origin ${proof.origin}, erased\n$`));
+  assert.match(stdout, new RegExp(`\ncontent not shown: entry 0 of origin ${proof.origin}, `));
   const json = JSON.parse((await verify(proof.id, { ...proof, entry: null }, '--json')).stdout);
-  assert.deepEqual(json, { valid: true, origin: proof.origin, seq: 0, erased: true });
+  assert.deepEqual(json, { valid: true, origin: proof.origin, seq: 0, content: 'not-shown', takenOnTrust });
 });
 
-test('an invalid proof stops at the failed step, with exit code 1', async () => {
+test('an invalid proof names the failed step, with exit code 1', async () => {
   const forged = { ...proof, head: { ...proof.head, signature: '00'.repeat(64) } };
   const { code, stdout } = await verify(proof.id, forged);
   assert.equal(code, 1);
-  assert.match(stdout, /✔ the origin is the hash of the key\n✘ the origin signed the head: .*\nnot valid\n$/);
+  assert.match(stdout, /^✘ the origin signed the head: .*\nnot valid\n$/);
   const json = await verify(proof.id, forged, '--json');
   assert.equal(json.code, 1);
   assert.equal(JSON.parse(json.stdout).step, 'signature');

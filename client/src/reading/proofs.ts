@@ -1,0 +1,16 @@
+import { documents } from '../documents.ts';
+
+export interface ProofData {
+  readonly inclusionProof?: { readonly entry?: unknown } | null;
+}
+
+/**
+ * Reads the proof of a message, unverified, with that of its erasure if there is one. `ask` sends a document with the
+ * message's id. The erasure has a request of its own, which servers of release 0.3.0 reject.
+ */
+export async function readProof(ask: (document: string) => Promise<ProofData>): Promise<unknown> {
+  const { inclusionProof } = await ask(documents.proof);
+  if (inclusionProof?.entry !== null) return inclusionProof;
+  const data = await ask(documents.erasureProof).catch(() => undefined);
+  return { ...data?.inclusionProof, ...inclusionProof };
+}

@@ -1,0 +1,15 @@
+/** Gives the audit, which only computes, the randomness and the timers of the platform. Also runs in browsers. */
+import type { AuditSource } from '../verifier/audit/audit-source.ts';
+import type { AuditReport } from '../verifier/audit/report.ts';
+import { type AuditOptions, runAudit } from '../verifier/audit/run-audit.ts';
+import { randomNonce } from './nonce.ts';
+
+/**
+ * Audits the cluster behind `source`. Trusts only `options`, and the keys that it finds if these name none. Waits about
+ * 3 s for nodes that lag. A node that fails is a finding; throws if not even the list of nodes can be read, and throws
+ * `AuditStateError`.
+ */
+export function auditLogs(source: AuditSource, options: AuditOptions): Promise<AuditReport> {
+  const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
+  return runAudit(source, options, { nonce: randomNonce, pause });
+}
