@@ -1,4 +1,5 @@
 import type { MessageData } from '@grapevine/client/message.ts';
+import type { ProofData } from '@grapevine/client/reading/proofs.ts';
 import { z } from 'zod';
 import { backwardSchema, forwardSchema } from './page-info.ts';
 
@@ -56,4 +57,4 @@ export const publishMutation = `mutation Publish($topic: String!, $body: String!
 export const headFields = 'origin size root hlc publicKey signature';
 export const messageAnswerSchema = z.object({ message: messageSchema.nullable() });
 /** The proof is not decoded here, because the verifier validates it completely. */
-export const proofAnswerSchema = z.object({ inclusionProof: z.unknown() });
+export const proofAnswerSchema = z.custom<ProofData>();

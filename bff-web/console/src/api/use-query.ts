@@ -17,7 +17,12 @@ const pollMs = 5_000;
 
 /** Runs a query, and again when the variables change or `again` is called. Retries after temporary errors. */
 export function useQuery<Data>(schema: z.ZodType<Data>, document: string, variables: Variables = {}): Asked<Data> {
-  const asked = useRequest(schema, document, variables);
+  return useRead(() => ask(schema, document, variables), document, variables);
+}
+
+/** Like `useQuery`, for data that takes several queries. `read` runs again when `name` or the variables change. */
+export function useRead<Data>(read: () => Promise<Data>, name: string, variables: Variables): Asked<Data> {
+  const asked = useRequest(read, name, variables);
   usePolling(asked, asked.problem?.retryable === true);
   return asked;
 }
@@ -28,7 +33,7 @@ export function usePolledQuery<Data>(
   document: string,
   variables: Variables = {},
 ): Asked<Data> {
-  const asked = useRequest(schema, document, variables);
+  const asked = useRequest(() => ask(schema, document, variables), document, variables);
   usePolling(asked, true);
   return asked;
 }
@@ -45,7 +50,7 @@ function usePolling({ again, isAsking }: Asked<unknown>, isWanted: boolean): voi
   }, [again, isAsking, isWanted]);
 }
 
-function useRequest<Data>(schema: z.ZodType<Data>, document: string, variables: Variables): Asked<Data> {
+function useRequest<Data>(read: () => Promise<Data>, name: string, variables: Variables): Asked<Data> {
   const [result, setResult] = useState<{ key: string; round: number; data?: Data; problem?: ApiError }>({
     key: '',
     round: 0,
@@ -54,7 +59,7 @@ function useRequest<Data>(schema: z.ZodType<Data>, document: string, variables: 
   const key = JSON.stringify(variables);
   useEffect(() => {
     let wanted = true;
-    ask(schema, document, JSON.parse(key))
+    read()
       .then((data) => wanted && setResult({ key, round, data }))
       .catch((error: unknown) => {
         if (!wanted) return;
@@ -65,7 +70,7 @@ function useRequest<Data>(schema: z.ZodType<Data>, document: string, variables: 
     return () => {
       wanted = false;
     };
-  }, [document, key, round]);
+  }, [name, key, round]);
   const again = useCallback(() => setRound((before) => before + 1), []);
   const current = result.key === key ? result : undefined;
   return { data: current?.data, problem: current?.problem, isAsking: current?.round !== round, again };

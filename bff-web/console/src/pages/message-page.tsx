@@ -1,9 +1,11 @@
 import { documents } from '@grapevine/client/documents.ts';
+import { readProof } from '@grapevine/client/reading/proofs.ts';
 import { verifyMessageProof } from '@grapevine/shared/verifier/verify-message.ts';
 import { useMemo, useState } from 'preact/hooks';
+import { ask } from '../api/graphql.ts';
 import { type Message, messageAnswerSchema, proofAnswerSchema } from '../api/messages.ts';
 import { useMay } from '../api/permissions.ts';
-import { useQuery } from '../api/use-query.ts';
+import { useQuery, useRead } from '../api/use-query.ts';
 import { count, dateAndTime, printable } from '../format.ts';
 import { Body } from '../parts/body.tsx';
 import { type Fact, Facts } from '../parts/facts.tsx';
@@ -18,9 +20,12 @@ import { links } from '../route.ts';
 export function MessagePage({ id }: { readonly id: string }) {
   const { data, problem } = useQuery(messageAnswerSchema, documents.placedMessage, { id });
   const may = useMay();
-  const proof = useQuery(proofAnswerSchema, documents.proof, { id });
-  const document = proof.data?.inclusionProof;
-  const outcome = useMemo(() => (document == null ? undefined : verifyMessageProof(document)), [document]);
+  const proof = useRead(() => readProof((query) => ask(proofAnswerSchema, query, { id })), 'proof', { id });
+  const document = proof.data;
+  const outcome = useMemo(() => {
+    if (document == null || (data === undefined && problem === undefined)) return undefined;
+    return verifyMessageProof(document, { id, message: data?.message ? shownFields(data.message) : undefined });
+  }, [id, document, data, problem]);
   const [erasing, setErasing] = useState(false);
   const [erased, setErased] = useState(false);
   const message = erased ? undefined : data?.message;
@@ -63,14 +68,17 @@ export function MessagePage({ id }: { readonly id: string }) {
       <section class="card" aria-labelledby="proof-title">
         <h2 id="proof-title">Inclusion proof</h2>
         {proof.problem?.message !== problem?.message && <Problem problem={proof.problem} />}
-        {outcome !== undefined && !erased && (
-          <ProofView document={document} outcome={outcome} shownBody={message?.body} />
-        )}
-        {erased && <p class="note">Reload the page to verify the position of the erased message.</p>}
+        {outcome !== undefined && !erased && <ProofView document={document} outcome={outcome} />}
+        {erased && <p class="note">Reload the page to verify the erasure.</p>}
         {document === null && <p class="note">There is no proof without a message.</p>}
       </section>
     </>
   );
+}
+
+/** Names every field, so that one which the response lacks is compared too. */
+function shownFields({ id, topic, author, createdAt, contentType, key, origin, seq, headers, body }: Message): Message {
+  return { id, topic, author, createdAt, contentType, key, origin, seq, headers, body };
 }
 
 function factsOf({ topic, author, createdAt, contentType, key, origin, seq, headers }: Message): Fact[] {

@@ -42,7 +42,9 @@ export function OverviewPage({ news, figures, services }: OverviewPageProps) {
           <section class="card" aria-labelledby="matrix-title">
             <h2 id="matrix-title">Pairs of nodes</h2>
             <Matrix cluster={cluster} />
-            <p class="note">State of the row’s node compared with the column’s node. Select a cell for details.</p>
+            <p class="note">
+              Reported state of the row’s node compared with the column’s node. Select a cell for details.
+            </p>
           </section>
         )}
       </div>

@@ -1,7 +1,7 @@
 import { messageProofSchema } from '@grapevine/shared/contracts/proof.ts';
 import type { Refused } from '@grapevine/shared/verifier/refused.ts';
 import type { ProvenMessage } from '@grapevine/shared/verifier/verify-message.ts';
-import { count } from '../format.ts';
+import { count, printable } from '../format.ts';
 import { ShortHash } from '../parts/short-hash.tsx';
 import { proofSteps } from './proof-steps.ts';
 import { ProofTree } from './proof-tree.tsx';
@@ -10,18 +10,16 @@ interface ProofViewProps {
   /** The proof as the server sent it. */
   readonly document: unknown;
   readonly outcome: ProvenMessage | Refused;
-  /** The body that the page shows; undefined if it shows none. */
-  readonly shownBody: string | undefined;
 }
 
 /** Shows the result of the verification, with the proof. */
-export function ProofView({ document, outcome, shownBody }: ProofViewProps) {
+export function ProofView({ document, outcome }: ProofViewProps) {
   const { data: proof } = messageProofSchema.safeParse(document);
-  const { ok, words } = textFor(outcome, shownBody);
+  const { tone, verdict, words } = textFor(outcome);
   return (
     <>
-      <p class="outcome" data-tone={ok ? 'equal' : 'forked'} role="status">
-        <b>{ok ? 'Proven' : 'Not proven'}</b> {words}
+      <p class="outcome" data-tone={tone} role="status">
+        <b>{verdict}</b> {words}
       </p>
       {proof !== undefined && (
         <div class="proof-columns">
@@ -61,8 +59,9 @@ export function ProofView({ document, outcome, shownBody }: ProofViewProps) {
               </div>
             </dl>
             <p class="note">
-              Filled hashes were computed in this browser; the others are part of the proof. Only the origin’s name is
-              taken on trust.
+              Filled hashes were computed in this browser; the others are part of the proof. Taken on trust: that what
+              signed is a node of your cluster, and that auditors see the same log.{' '}
+              <code>grapevine verify --state</code> checks that.
             </p>
           </div>
         </div>
@@ -71,15 +70,29 @@ export function ProofView({ document, outcome, shownBody }: ProofViewProps) {
   );
 }
 
-function textFor(outcome: ProvenMessage | Refused, shownBody: string | undefined): { ok: boolean; words: string } {
-  if (!outcome.valid) return { ok: false, words: `at the step “${outcome.step}”: ${outcome.reason}` };
-  const { seq, origin, entry } = outcome;
+function textFor(outcome: ProvenMessage | Refused): { tone: string; verdict: string; words: string } {
+  if (!outcome.valid)
+    return {
+      tone: 'forked',
+      verdict: 'Not proven',
+      words: `at the step “${outcome.step}”: ${printable(outcome.reason)}`,
+    };
+  const { seq, origin, content, erasure, checked } = outcome;
   const place = `entry ${count(seq)} of origin ${origin.slice(0, 12)}…`;
-  if (entry === undefined)
-    return { ok: true, words: `in this browser: the message with this id is ${place}. Its body has been erased.` };
-  const body = typeof entry.body === 'string' ? entry.body : new TextDecoder().decode(entry.body);
-  if (shownBody !== undefined && shownBody !== body) {
-    return { ok: false, words: `The body above differs from the one that the origin signed as ${place}.` };
+  if (erasure !== undefined) {
+    const words = `in this browser: it was ${place}, and was erased on request of ${printable(erasure.author)}, as origin ${erasure.origin.slice(0, 12)}… has signed.`;
+    return { tone: 'equal', verdict: 'Proven', words };
   }
-  return { ok: true, words: `in this browser: it is ${place}, signed by that origin, and the body is the signed one.` };
+  if (checked.includes('message')) {
+    return {
+      tone: 'equal',
+      verdict: 'Proven',
+      words: `in this browser: it is ${place}, and every field above is as that origin signed it.`,
+    };
+  }
+  const words =
+    content === 'shown'
+      ? `by the server, although the proof of ${place} contains it.`
+      : `for ${place}, and no erasure is proven. The message may have expired, or the server withholds it.`;
+  return { tone: 'waiting', verdict: 'Content not shown', words };
 }

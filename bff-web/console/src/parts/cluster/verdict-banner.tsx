@@ -1,6 +1,8 @@
 import { useEffect, useState } from 'preact/hooks';
 import { type Cluster, lagOf } from '../../api/cluster.ts';
-import { count, counted, duration, time } from '../../format.ts';
+import { count, counted, duration, printable, time } from '../../format.ts';
+import type { Agreement } from '../../proof/check-agreement.ts';
+import { useAgreement } from '../../proof/use-agreement.ts';
 
 interface VerdictBannerProps {
   readonly cluster: Cluster;
@@ -13,10 +15,7 @@ interface VerdictBannerProps {
 
 /** Shows in one line and one colour whether all replicas agree. */
 export function VerdictBanner({ cluster, since, exact, stale }: VerdictBannerProps) {
-  const { headline, detail } = textFor(cluster);
-  const { verdict } = cluster.consistency;
-  // Entries can be damaged on disk although the roots are equal.
-  const tone = verdict === 'equal' && damagedNodes(cluster).length > 0 ? 'damaged' : verdict;
+  const { headline, detail, tone = cluster.consistency.verdict, proof } = textFor(cluster, useAgreement(cluster));
   return (
     <section class="verdict" data-tone={tone} data-stale={stale} aria-label="Verdict">
       <Sign tone={tone} />
@@ -31,12 +30,21 @@ export function VerdictBanner({ cluster, since, exact, stale }: VerdictBannerPro
         <strong>
           <Age since={since} />
         </strong>
+        {proof !== undefined && <span title={`Root ${proof.root}`}>last proven {time(proof.atMs)}</span>}
       </p>
     </section>
   );
 }
 
-function textFor(cluster: Cluster): { readonly headline: string; readonly detail: string } {
+interface Text {
+  readonly headline: string;
+  readonly detail: string;
+  /** When absent: that of the reported verdict. */
+  readonly tone?: string;
+  readonly proof?: Extract<Agreement, { kind: 'proven' }>;
+}
+
+function textFor(cluster: Cluster, agreement: Agreement | undefined): Text {
   const { nodes, consistency } = cluster;
   const silent = nodes.filter(({ reachable }) => !reachable).map(({ name }) => name);
   const behind = nodes.filter(({ name }) => lagOf(cluster, name) > 0);
@@ -49,18 +57,15 @@ function textFor(cluster: Cluster): { readonly headline: string; readonly detail
       ? 'This is lag, not damage: gossip delivers the missing messages.'
       : `${blocked.join(', ')} cannot store messages now; the reason is below.`;
   const damage = damaged.length === 0 ? '' : ` Damaged segments are in quarantine at ${damaged.join(', ')}.`;
-  const messages = counted(nodes[0]?.messages ?? 0, 'message');
   switch (consistency.verdict) {
     case 'equal':
-      return damaged.length === 0
-        ? {
-            headline: 'All replicas agree',
-            detail:
-              nodes.length === 1
-                ? `The only node has ${messages}.`
-                : `${count(nodes.length)} nodes have the same ${messages}, byte for byte.`,
-          }
-        : { headline: 'Replicas agree, but have damaged segments', detail: `Their roots are equal.${damage}` };
+      if (damaged.length === 0) return textForEqual(cluster, agreement);
+      // Entries can be damaged on disk although the roots are equal.
+      return {
+        tone: 'damaged',
+        headline: 'Replicas have damaged segments',
+        detail: `No node reports another root.${damage}`,
+      };
     case 'behind':
       return {
         headline: `${behind.length} of ${counted(nodes.length, 'node')} ${behind.length === 1 ? 'is' : 'are'} behind`,
@@ -77,6 +82,24 @@ function textFor(cluster: Cluster): { readonly headline: string; readonly detail
         detail: `${silent.length > 1 ? `No response from ${silent.join(', ')}. ` : ''}There are no forks between the others.${damage}`,
       };
   }
+}
+
+/** The server says that the replicas agree. The page says so only if they have signed it. */
+function textForEqual({ nodes }: Cluster, agreement: Agreement | undefined): Text {
+  const messages = counted(nodes[0]?.messages ?? 0, 'message');
+  if (nodes.length === 1) {
+    const detail = `The only node has ${messages}. There is no second copy to compare with, or to repair from.`;
+    return { tone: 'waiting', headline: 'One node, no replicas', detail };
+  }
+  if (agreement?.kind === 'proven') {
+    const detail = `Proven in this browser: ${count(nodes.length)} nodes have signed the same root. Reported by the server: that their keys are those of your nodes, and that they have ${messages}.`;
+    return { headline: 'All replicas agree', detail, proof: agreement };
+  }
+  if (agreement?.kind === 'invalid') {
+    return { tone: 'damaged', headline: 'A statement does not verify', detail: printable(agreement.reason) };
+  }
+  const reason = printable(agreement?.reason ?? 'Checking the statements of the nodes…');
+  return { tone: 'waiting', headline: 'Agreement is reported, not proven', detail: reason };
 }
 
 /** Returns the names of nodes with damaged segments. */
@@ -96,6 +119,7 @@ function Sign({ tone }: { readonly tone: string }) {
     behind: 'M16 4a12 12 0 1 1-.01 0M16 10v7l4.5 3',
     forked: 'M16 27V17M16 17L7 7M16 17l9-10',
     unreachable: 'M8 8l16 16M24 8L8 24',
+    waiting: 'M7 16h18',
     damaged: 'M16 6v13M16 25v.5',
   };
   return (

@@ -1,0 +1,43 @@
+import { type Statement, type StatementRequest, statementSchema } from '@grapevine/shared/contracts/audit.ts';
+import { useEffect, useState } from 'preact/hooks';
+import { z } from 'zod';
+import type { Cluster } from '../api/cluster.ts';
+import { ask } from '../api/graphql.ts';
+import { type Agreement, checkAgreement } from './check-agreement.ts';
+
+const responseSchema = z.object({ nodeStatement: statementSchema });
+const query = `query Statement($node: String!, $nonce: String!) { nodeStatement(node: $node, nonce: $nonce) {
+  node origin root publicKey signature members { name origin }
+} }`;
+
+/** Milliseconds between two checks. Each costs every node a signature. */
+const everyMs = 5_000;
+
+/** Checks the nodes' statements while the server reports that they agree. Undefined until there is a result. */
+export function useAgreement({ nodes, consistency }: Cluster): Agreement | undefined {
+  const [result, setResult] = useState<{ readonly key: string; readonly agreement: Agreement }>();
+  const isClaimed = consistency.verdict === 'equal' && nodes.length !== 1;
+  const key = isClaimed ? JSON.stringify(nodes.map(({ name, origin }) => ({ name, origin }))) : undefined;
+  useEffect(() => {
+    setResult(undefined);
+    if (key === undefined) return undefined;
+    let isWanted = true;
+    const check = async (): Promise<void> => {
+      if (!isWanted) return;
+      if (document.visibilityState === 'visible') {
+        const agreement = await checkAgreement(JSON.parse(key), readStatement);
+        if (isWanted) setResult({ key, agreement });
+      }
+      setTimeout(check, everyMs);
+    };
+    void check();
+    return () => {
+      isWanted = false;
+    };
+  }, [key]);
+  return result?.key === key ? result?.agreement : undefined;
+}
+
+async function readStatement(request: StatementRequest): Promise<Statement> {
+  return (await ask(responseSchema, query, request)).nodeStatement;
+}
