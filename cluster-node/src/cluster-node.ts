@@ -10,6 +10,7 @@ import type {
   MembersResponse,
   RootResponse,
 } from '@grapevine/shared/contracts/node-api.ts';
+import type { DiskUsage } from '@grapevine/shared/contracts/node-space.ts';
 import type { PublishRequest } from '@grapevine/shared/contracts/publish.ts';
 import type { RepairReport, RepairRequest } from '@grapevine/shared/contracts/repair.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
@@ -45,6 +46,7 @@ import type { Address } from './replication/wire/messages.ts';
 import { Revocations } from './revocations/revocations.ts';
 import type { Bodies } from './storage/archive/bodies.ts';
 import type { DiskReserve } from './storage/disk-reserve.ts';
+import type { Pruning } from './storage/pruning/pruning.ts';
 import type { DataDamage } from './storage/store/damage.ts';
 import type { CheckedSegment, LogStore } from './storage/store/log-store.ts';
 import type { StoreHealth } from './storage/store-health.ts';
@@ -124,6 +126,10 @@ export class ClusterNode implements NodeFacade, Stoppable {
   readonly events = new EventEmitter<NodeEvents>();
   /** Set by the work queues, which are opened after the node. */
   admission: Admission | undefined;
+  /** Set once the node exists, because it needs the replica. */
+  pruning: Pruning | undefined;
+  /** The last measurement, for the node's status. */
+  diskUsage: DiskUsage | undefined;
   readonly #parts: ClusterNodeParts;
   readonly #publisher: Publisher;
   /** The start on the monotonic clock. */
@@ -365,7 +371,7 @@ export class ClusterNode implements NodeFacade, Stoppable {
     return this.replica.hasJoined ? undefined : 'This node is asking its peers whether its log is complete.';
   }
 
-  #ownReport(): OwnReport {
+  #ownReport(): OwnReport & Pick<Member, 'disk' | 'pruning'> {
     const { quarantined, viewRecords: mendedViews } = this.integrity.scrubber.counts;
     const { open: forks } = this.integrity.forks.counts;
     const { clock } = this.#parts;
@@ -380,6 +386,8 @@ export class ClusterNode implements NodeFacade, Stoppable {
       forks,
       brokenObjects: this.bodies.brokenObjects(),
       trouble: this.unready() ?? null,
+      disk: this.diskUsage,
+      pruning: this.pruning?.report(),
     };
   }
 

@@ -14,9 +14,11 @@ import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
 import { retireOriginKey } from '../storage/data-folder/origin-key.ts';
 import { type NodeData, openData } from './open-data.ts';
 import { type NodeNetwork, openNetwork } from './open-network.ts';
+import { startPruning } from './start-pruning.ts';
 import { startReplication } from './start-replication.ts';
 import { startUpkeep } from './start-upkeep.ts';
-import { runTask, type Startup } from './startup.ts';
+import type { Startup } from './startup.ts';
+import { watchUsage } from './watch-usage.ts';
 
 /** Time for pending requests after a stop signal, in milliseconds. It is shorter than the time for the whole stop. */
 const drainMs = 4_000;
@@ -38,7 +40,9 @@ export async function startNode(config: Config, logger: Logger): Promise<Started
   const node = startReplication(startup, data, network);
   const ended = endWhenRetired(startup, node);
   const queues = startQueues(startup, data, network, node);
+  node.pruning = startPruning(startup, data, network, node);
   startUpkeep(startup, data, node, queues);
+  watchUsage(startup, data, node);
   const httpPort = await serveApi(startup, network, { service: node, queues: queues?.service, tracing });
   opened.defer(() => queues?.driver.handOver());
   const running = opened.move();
@@ -86,7 +90,6 @@ function startQueues(
   node.events.on('logReplaced', (origin, adopted) => driver.logReplaced(origin, adopted));
   node.events.on('stepped', () => driver.review());
   opened.defer(() => driver.stop());
-  runTask(startup, queues.eraser);
   observeQueues(metrics, driver, queues.backlogs, depthLimits);
   return queues;
 }

@@ -156,10 +156,11 @@ export class Checker {
     });
   }
 
-  /** Throws when `ids`, by origin, lack an acknowledged message that was not lost with its disks. */
-  requireAcknowledged(node: SimNode, ids: ReadonlyMap<string, readonly string[]>): void {
+  /** Throws when `ids`, by origin, lack an acknowledged message that was not lost with its disks. Pruned ones are null. */
+  requireAcknowledged(node: SimNode, ids: ReadonlyMap<string, readonly (string | null)[]>): void {
     for (const { origin, seq, id } of this.#acknowledged) {
-      if (ids.get(origin)?.[seq] !== id) throw new SafetyViolation('C5', `${node.name} lacks ${origin}:${seq}`);
+      const found = ids.get(origin)?.[seq];
+      if (found !== id && found !== null) throw new SafetyViolation('C5', `${node.name} lacks ${origin}:${seq}`);
     }
   }
 

@@ -45,6 +45,9 @@ export const situations = {
   'logs closed': 'a node closed logs of nodes that were replaced',
   'closed log grew': 'a node wrote to its log after another one had closed it',
   'erased form taken': 'a node accepted a segment whose bodies had been erased elsewhere',
+  'entries pruned': 'a node replaced erased entries by a gap',
+  'gap taken': 'a node accepted a gap from a peer',
+  'log ended inside a gap': 'the peers of a node had pruned the place at which its log had to continue',
 } as const;
 
 export type Situation = keyof typeof situations;

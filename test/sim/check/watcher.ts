@@ -12,6 +12,7 @@ import {
 import { segmentFirstSeq, segmentHeadSize } from '@grapevine/cluster-node/replication/wire/segment.ts';
 import { ByteReader, toHex } from '@grapevine/shared/log/bytes.ts';
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
+import { isGap } from '../../../cluster-node/src/replication/wire/segment.ts';
 import type { SimNode } from '../sim-node.ts';
 import type { SituationCounts } from './situations.ts';
 
@@ -116,6 +117,7 @@ export class Watcher {
     this.#ends.set(replica, ends);
     for (const { segment } of segments) {
       ends.set(segment.origin, segment.head.size);
+      if (isGap(segment)) this.#situations.reached('gap taken');
       if (segment.records.some(({ kind }) => kind === 'erased')) this.#situations.reached('erased form taken');
     }
   }

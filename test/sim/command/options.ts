@@ -34,6 +34,7 @@ Large clusters:
 Options for one run and for many:
   --nodes       number of nodes, 1 to 1000 (default: drawn by the seed)
   --for         duration of the faults in simulated milliseconds (default: drawn by the seed)
+  --prune       nodes prune erased entries (default: drawn by the seed)
   --faults      comma-separated kinds of faults (default: drawn by the seed):
 ${faultNames()}
 
@@ -86,6 +87,7 @@ export function readCommand(args: readonly string[], cores: number): Command {
       nodes: { type: 'string' },
       for: { type: 'string' },
       faults: { type: 'string' },
+      prune: { type: 'boolean' },
       help: { type: 'boolean', short: 'h', default: false },
     },
   });
@@ -107,6 +109,7 @@ export function readCommand(args: readonly string[], cores: number): Command {
   const overrides: PlanOverrides = {
     ...(values.nodes === undefined ? {} : { nodes: wholeNumber('nodes', values.nodes, 1, 1_000) }),
     ...(values.for === undefined ? {} : { endMs: wholeNumber('for', values.for, 1, 3_600_000) }),
+    ...(values.prune === true ? { prunes: true } : {}),
     ...(values.faults === undefined ? {} : { faults: faultKinds(values.faults) }),
   };
   if (values.sweep !== undefined) {
