@@ -300,8 +300,8 @@ export class Grapevine {
   }
 
   /**
-   * The proof that a message is in its origin's signed log, for `verifyMessageProof` of `grapevine/verifier`. It is JSON
-   * and stays valid, so a publisher can keep it as a receipt. Null if there is no such message.
+   * The proof that a message is in its origin's signed log, for `verifyMessageProof` of `grapevine/verifier`. It is
+   * JSON and stays valid, so a publisher can keep it as a receipt. Null if there is no such message.
    */
   proof(id: string): Promise<unknown> {
     return readProof((document) =>

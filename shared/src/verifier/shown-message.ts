@@ -2,7 +2,7 @@
 import type { Entry } from '../log/entry.ts';
 import { hlcMs, hlcToHex } from '../log/hlc.ts';
 
-/** A message as the library, GraphQL or REST returns it, or some of its fields. Each one that is present is compared. */
+/** A message as the library, GraphQL or REST returns it, or some of its fields. All given ones are compared. */
 export interface ShownMessage {
   readonly id?: string;
   readonly topic?: string;

@@ -44,8 +44,8 @@ export interface ProvenMessage {
   /** The steps that have passed. */
   readonly checked: readonly Step[];
   /**
-   * What was not checked. `id`: that this is the message you mean. `origin`: that the keys which signed are those of your
-   * cluster. `history`: that the log is the one that an audit saw.
+   * What was not checked. `id`: that this is the message you mean. `origin`: that the keys which signed are those of
+   * your cluster. `history`: that the log is the one that an audit saw.
    */
   readonly takenOnTrust: readonly ('id' | 'origin' | 'history')[];
 }

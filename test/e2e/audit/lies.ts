@@ -11,8 +11,8 @@ export interface Lie {
 }
 
 /**
- * Returns lies about every field, item and object of responses like `sample`: it is dropped, changed, or replaced by its
- * counterpart in one of the `donors`, which are true responses to other or earlier requests.
+ * Returns lies about every field, item and object of responses like `sample`: it is dropped, changed, or replaced by
+ * its counterpart in one of the `donors`, which are true responses to other or earlier requests.
  */
 export function liesAbout(sample: unknown, donors: Readonly<Container>, random: Random): Lie[] {
   return pathsOf(sample).flatMap((path) => {
@@ -58,6 +58,7 @@ function changed(value: unknown, place: number): unknown {
   if (typeof value === 'number') return value + 1;
   if (Array.isArray(value)) return [...value, value[0] ?? '0'.repeat(64)];
   if (typeof value !== 'string') return value === null ? 'AAAA' : null;
-  const at = place % Math.max(1, value.length);
+  // Not the last character: a time with 0 in the place of Z can mean the same.
+  const at = place % Math.max(1, value.length - 1);
   return `${value.slice(0, at)}${value[at] === '0' ? '1' : '0'}${value.slice(at + 1)}`;
 }

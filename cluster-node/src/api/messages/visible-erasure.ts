@@ -5,8 +5,8 @@ import type { StoredEntry } from '../../storage/views/stored-entry.ts';
 import type { Views } from '../../storage/views/views.ts';
 
 /**
- * Returns the record that erases the message. It names the requester, such as a moderator, and can name messages of other
- * topics. So only the requester gets it, and callers that may erase in all these topics or read every topic.
+ * Returns the record that erases the message. It names the requester, such as a moderator, and can name messages of
+ * other topics. So only the requester gets it, and callers that may erase in all these topics or read every topic.
  */
 export function visibleErasure(views: Views, identity: Identity, id: string): StoredEntry | undefined {
   const record = views.erasureOf(id);
