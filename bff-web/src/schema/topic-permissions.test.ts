@@ -52,6 +52,7 @@ const argumentsOf = () => ({
   'Query.checkpoint': [{ node: 'node-1', origin: '0'.repeat(32) }],
   'Query.consistencyProof': [{ node: 'node-1', origin: '0'.repeat(32), from: 1, to: 1 }],
   'Query.signedHeads': [{ node: 'node-1' }],
+  'Query.nodeStatement': [{ node: 'node-1', nonce: '0'.repeat(32) }],
   'Query.job': [{ group: 'planners', id: secretId }],
   'Topic.messages': [{ first: 2 }],
   'Cluster.compare': [{ a: 'node-1', b: 'node-2' }],
