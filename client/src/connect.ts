@@ -9,38 +9,12 @@
  */
 
 // biome-ignore-all assist/source/organizeImports: bundles keep this order, and compress 200 bytes better with it.
+import { requiring } from './reading/consistency.ts';
+import type { JobStatus } from './queues/job-status.ts';
+import { draftOf, isBlob, type Message, type PublishOptions, readDraft, type UnsentMessage } from './message.ts';
 import { type AddOptions, type GroupReport, type GroupSettings, Queue, type WorkOptions } from './queues/queue.ts';
 import { Api, type ApiOptions, type CallOptions } from './transport/api.ts';
-import { readMessage } from './reading/by-id.ts';
-import { requiring } from './reading/consistency.ts';
-import { type CountOptions, type MessageCount, readCount } from './reading/counts.ts';
 import { OwnReads } from './reading/own-reads.ts';
-import { type Page, type PageFilter, type PageOptions, readPage } from './reading/pages.ts';
-import { readProof } from './reading/proofs.ts';
-import type { Topics } from './reading/selection.ts';
-import {
-  type Erasure,
-  type LiveMessage,
-  type SubscribeOptions,
-  type Subscription,
-  Subscriptions,
-} from './reading/subscriptions.ts';
-import { readState, TopicState } from './reading/topic-state.ts';
-import { Audit, type AuditNode, type LogHead } from './audit.ts';
-import { errorFrom, type GrapevineError } from './client-error.ts';
-import { documents } from './documents.ts';
-import { draftOf, isBlob, type Message, type PublishOptions, readDraft, type UnsentMessage } from './message.ts';
-import type { Member } from './presence/member-list.ts';
-import { Presence, type PresenceChange, type PresenceOptions } from './presence/presence.ts';
-import type { Transports } from './presence/resubscribe.ts';
-import { readSignals, type Signal, sendSignal } from './presence/signals.ts';
-import { Outbox, type OutboxChange, type OutboxOptions, type RefusedMessage } from './publishing/outbox.ts';
-import { Publisher } from './publishing/publisher.ts';
-import { type Copies, type PublishAllOptions, type Published, publishDrafts } from './publishing/publishing.ts';
-import type { Job } from './queues/job.ts';
-import type { JobHandle, JobWaitOptions } from './queues/job-handle.ts';
-import type { JobStatus } from './queues/job-status.ts';
-import { JobWatcher } from './queues/job-watcher.ts';
 import {
   listRevocations,
   type Revocation,
@@ -49,11 +23,37 @@ import {
   type Revoked,
   revoke,
 } from './revocations.ts';
-import type { Session, SignInOptions, SignOutOptions } from './transport/cookie-session.ts';
-import { retryForMs, unlessAborted } from './transport/retry.ts';
-import { type SocketSource, Streams } from './transport/streams.ts';
 import { endedBy } from './transport/when-aborted.ts';
+import { readProof } from './reading/proofs.ts';
+import { type CountOptions, type MessageCount, readCount } from './reading/counts.ts';
+import { documents } from './documents.ts';
+import { Audit, type AuditNode, type LogHead } from './audit.ts';
+import { type Page, type PageFilter, type PageOptions, readPage } from './reading/pages.ts';
+import type { Session, SignInOptions, SignOutOptions } from './transport/cookie-session.ts';
+import { type Copies, type PublishAllOptions, type Published, publishDrafts } from './publishing/publishing.ts';
+import type { Job } from './queues/job.ts';
+import { Publisher } from './publishing/publisher.ts';
+import type { Topics } from './reading/selection.ts';
+import { readMessage } from './reading/by-id.ts';
+import { errorFrom, type GrapevineError } from './client-error.ts';
+import {
+  type Erasure,
+  type LiveMessage,
+  type SubscribeOptions,
+  type Subscription,
+  Subscriptions,
+} from './reading/subscriptions.ts';
+import { retryForMs, unlessAborted } from './transport/retry.ts';
+import { JobWatcher } from './queues/job-watcher.ts';
+import type { Transports } from './presence/resubscribe.ts';
+import type { Member } from './presence/member-list.ts';
+import { readSignals, type Signal, sendSignal } from './presence/signals.ts';
+import type { JobHandle, JobWaitOptions } from './queues/job-handle.ts';
+import { Outbox, type OutboxChange, type OutboxOptions, type RefusedMessage } from './publishing/outbox.ts';
+import { readState, TopicState } from './reading/topic-state.ts';
+import { Presence, type PresenceChange, type PresenceOptions } from './presence/presence.ts';
 import { warnOfUnknown } from './unknown-options.ts';
+import { type SocketSource, Streams } from './transport/streams.ts';
 
 // biome-ignore lint/performance/noBarrelFile: this file is the package's entry, and users need the class to tell errors apart.
 export { type ErrorCode, GrapevineError } from './client-error.ts';
