@@ -41,6 +41,10 @@ export const topics = `query ($after: String) {
 
 export const proof = `query ($id: ID!) { inclusionProof(id: $id) {
   id origin seq treeSize path entry head { origin size root hlc publicKey signature } } }`;
+export const erasureProof = `query ($id: ID!) { inclusionProof(id: $id) { erasure {
+  id origin seq treeSize path entry head { origin size root hlc publicKey signature } } } }`;
+export const statement = `query ($node: String!, $nonce: String!) { nodeStatement(node: $node, nonce: $nonce) {
+  node origin root publicKey signature members { name origin } heads { origin size root hlc publicKey signature } } }`;
 
 export const messageAdded = messageAddedOf(messageFields);
 export const selectedMessageAdded = selectedMessageAddedOf(messageFields);

@@ -1,5 +1,6 @@
 import type { ErasedMessage } from '@grapevine/shared/contracts/node-api.ts';
-import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/log/bytes.ts';
+import { ByteWriter, toHex } from '@grapevine/shared/log/bytes.ts';
+import { erasedIn, erasureVersion } from '@grapevine/shared/log/erasure-record.ts';
 import { erasuresTopic, recordMark, resultsTopic } from '@grapevine/shared/log/internal-topics.ts';
 import { hashAt, hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { EntryDraft } from '../../replication/core/entry-draft.ts';
@@ -8,7 +9,6 @@ import type { CheckedSegment } from '../store/log-store.ts';
 import { EndedRepetitions } from './ended-repetitions.ts';
 import type { Views } from './views.ts';
 
-const version = 1;
 const textEncoder = new TextEncoder();
 /** The id, and the length and name of the topic. */
 const maxItemBytes = hashLength + 1 + 255;
@@ -17,7 +17,7 @@ const maxItemBytes = hashLength + 1 + 255;
 export function erasureRecord(requester: string, messages: readonly ErasedMessage[]): EntryDraft {
   const writer = new ByteWriter(2 + messages.length * maxItemBytes);
   writer.u8(recordMark);
-  writer.u8(version);
+  writer.u8(erasureVersion);
   for (const { id, topic } of messages) {
     const name = textEncoder.encode(topic);
     writer.hex(id);
@@ -39,13 +39,7 @@ export function withCopies(views: Pick<Views, 'copiesOf' | 'topicOfMessage'>, id
 
 /** Returns the messages that a record erases; none if the entry is not such a record. */
 export function erasedBy({ topic, body }: LocalEntry): ErasedMessage[] {
-  if (topic !== erasuresTopic || body?.[0] !== recordMark || body[1] !== version) return [];
-  const reader = new ByteReader(body.subarray(2));
-  const messages: ErasedMessage[] = [];
-  while (reader.remaining > 0) {
-    messages.push({ id: toHex(reader.bytes(hashLength)), topic: reader.utf8(reader.u8()) });
-  }
-  return messages;
+  return body === undefined ? [] : erasedIn(topic, body);
 }
 
 export interface DueErasure {
@@ -53,6 +47,8 @@ export interface DueErasure {
   /** Whether the request arrived since the start. Its text may be on disk even if the body is no longer in the store. */
   readonly isNew: boolean;
 }
+
+type Place = Pick<LocalEntry, 'origin' | 'seq'>;
 
 interface Requester {
   readonly name: string;
@@ -66,7 +62,7 @@ interface Requester {
  */
 export class RequestedErasures {
   /** By the id of the message. */
-  readonly #requests = new Map<string, { topic: string; readonly requester: Requester }>();
+  readonly #requests = new Map<string, { topic: string; readonly requester: Requester; readonly record: Place }>();
   /** By name. */
   readonly #requesters = new Map<string, Requester>();
   /** Ids in requests that are being written. */
@@ -123,6 +119,11 @@ export class RequestedErasures {
     return this.#requests.get(id)?.topic || undefined;
   }
 
+  /** Returns the place of a record that requests the erasure of the message. */
+  recordOf(id: string): Place | undefined {
+    return this.#requests.get(id)?.record;
+  }
+
   /** Adds the messages that `entry` erases, if it is an erasure record. `isNew` is false for records from before the start. */
   add(entry: LocalEntry, isNew: boolean): void {
     this.endedRepetitions.add(entry);
@@ -131,7 +132,7 @@ export class RequestedErasures {
       if (known === undefined) {
         const requester = this.#requesters.getOrInsert(entry.author, { name: entry.author, count: 0 });
         requester.count++;
-        this.#requests.set(id, { topic, requester });
+        this.#requests.set(id, { topic, requester, record: { origin: entry.origin, seq: entry.seq } });
       } else if (topic !== '') known.topic = topic;
       this.#unflushed.delete(id);
       this.addDue({ id, isNew });
