@@ -19,7 +19,9 @@ before(async () => {
   // With a limit by size, the test decides when messages expire.
   const environment = { GRAPEVINE_NODE__RETENTION: JSON.stringify([{ topics: 'carts', maxBytes: 2 ** 21 }]) };
   const cluster = resources.adopt(await startCluster({ dataDir, single: true, environment }), stopCluster);
-  const client = resources.adopt(connect({ url: cluster.gateway, token: cluster.tokens.operator }), (one) => one.close());
+  const client = resources.adopt(connect({ url: cluster.gateway, token: cluster.tokens.operator }), (one) =>
+    one.close(),
+  );
   await client.publish('carts', 'two lamps', { key: 'ended' });
   const [state, { consistencyToken: since }] = [await client.state('carts'), await client.messages('carts')];
   await client.publish('carts', '', { key: 'ended' });
