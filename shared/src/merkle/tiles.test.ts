@@ -91,7 +91,11 @@ test('a reader rejects tiles that are missing, too short or of an invalid length
   for (const kept of [undefined, new Uint8Array(0), new Uint8Array(64), new Uint8Array(95), new Uint8Array(160)]) {
     assert.throws(() => new TileReader(() => kept).node(1, 0), /Tile 0\/0: expected 96 bytes or more/);
   }
-  assert.equal(new TileReader(() => new Uint8Array(96)).node(1, 0).length, 32);
+  assert.equal(new TileReader(() => new Uint8Array(96).fill(1)).node(1, 0).length, 32);
+});
+
+test('a reader does not take the zeros of a pruned node for its hash', () => {
+  assert.throws(() => new TileReader(() => new Uint8Array(96)).node(1, 0), /found zeros for node 1\/0/);
 });
 
 function halves(below: readonly Uint8Array[]): [Uint8Array, Uint8Array] {

@@ -168,9 +168,9 @@ export const mutants: readonly Mutant[] = [
     name: 'accepts entries that do not match the signed root',
     patches: [
       {
-        file: `${core}/log-tips.ts`,
-        find: '    if (!equalBytes(frontier.root(), segment.head.root)) return',
-        replace: '    if (segment.head.root.length === 0) return',
+        file: `${core}/grow-tree.ts`,
+        find: 'equalBytes(grown.frontier.root(), segment.head.root)',
+        replace: 'true',
       },
     ],
     caughtBy: { faults: ['tamper'] },
@@ -180,7 +180,7 @@ export const mutants: readonly Mutant[] = [
     patches: [
       {
         file: `${core}/log-tips.ts`,
-        find: "    if (segment.firstSeq < size) return { kind: 'refused', reason: 'overlap' };\n",
+        find: "    if (overlaps && !isGap(segment)) return { kind: 'refused', reason: 'overlap' };\n",
         replace: '',
       },
     ],

@@ -120,7 +120,7 @@ describe('opening a log store with invalid data', () => {
 
   test('fails for another layout', async () => {
     const disk = new MemoryKeyValue();
-    await disk.write([{ ...schema, value: Uint8Array.of(0, 2) }]);
+    await disk.write([{ ...schema, value: Uint8Array.of(0, 3) }]);
     assert.equal(await opening(disk), 'DATA_FORMAT_UNKNOWN');
   });
 
