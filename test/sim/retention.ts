@@ -6,6 +6,7 @@ import type { LogStore } from '@grapevine/cluster-node/storage/store/log-store.t
 import type { IndexedLogStore } from '@grapevine/cluster-node/storage/views/indexed-log-store.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { createLogger } from '@grapevine/shared/telemetry/logging.ts';
+import type { Pruning } from '../../cluster-node/src/storage/pruning/pruning.ts';
 import type { Settings } from './plan/plan.ts';
 
 /** The topics whose messages expire, in plans with retention. */
@@ -16,13 +17,17 @@ const stateTopic = 'topic-2';
 /** Writes nothing. */
 export const unheard = createLogger({ name: 'simulator', level: 'error', destination: { write: () => undefined } });
 
+/** What decides the rules of a node. `maxBytes` limits the topics whose messages are otherwise kept. */
+export type RuleSettings = Pick<Settings, 'eraseAfterSeconds' | 'pruneAfterSeconds'> & { readonly maxBytes?: number };
+
 /** The retention rules of all nodes of a simulated cluster. */
-export function rulesOf({ eraseAfterSeconds }: Settings): RetentionRules {
+export function rulesOf({ eraseAfterSeconds, maxBytes }: RuleSettings): RetentionRules {
   if (eraseAfterSeconds === 0) return new RetentionRules([]);
   const byAge = { maxAgeSeconds: eraseAfterSeconds };
   return new RetentionRules([
     ...erasedTopics.map((topics) => ({ topics, ...byAge })),
     { topics: stateTopic, keep: 'newest-per-key', ...byAge },
+    ...(maxBytes === undefined ? [] : [{ topics: '*', maxBytes }]),
   ]);
 }
 
@@ -40,9 +45,15 @@ export function isErased(settings: Settings, topic: string): boolean {
 }
 
 /** The node's own retention without its timers: the caller runs `slice` at intervals. */
-export function retentionOf(settings: Settings, store: LogStore, clock: Clock): Retention {
+export function retentionOf(
+  settings: RuleSettings,
+  store: LogStore,
+  clock: Clock,
+  pruning: Pruning | undefined,
+): Retention {
   return new Retention({
     rules: rulesOf(settings),
+    mayHaveLeftovers: (reader) => pruning?.mayHaveLeftovers(reader) === true,
     store,
     hash: nodeTreeHash,
     clock,

@@ -10,6 +10,7 @@ import type { DiskSchedule, NodeDisk } from './disk/node-disk.ts';
 import { NodeClock } from './node-clock.ts';
 import { NodeLoop } from './node-loop.ts';
 import type { Settings } from './plan/plan.ts';
+import type { RuleSettings } from './retention.ts';
 import type { Signatures } from './signatures.ts';
 import { SimProcess } from './sim-process.ts';
 import type { StreamEnvironment } from './sim-stream.ts';
@@ -51,7 +52,7 @@ export class SimNode {
   /** Numbers of the cluster's keys in its key file, the sealing one first; read at the start. */
   keyFile: readonly number[] = [0];
   /** Its settings for retention and pruning, if they differ from the cluster's; read at the start. */
-  rules: Partial<Pick<Settings, 'eraseAfterSeconds' | 'pruneAfterSeconds'>> = {};
+  rules: Partial<RuleSettings> = {};
   /** The ids of the messages in its folder `set-aside`. */
   readonly setAside = new Set<string>();
   /** While set, alters what the node sends before it is sealed. */

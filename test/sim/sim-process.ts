@@ -336,7 +336,7 @@ export class SimProcess {
     if (settings.scrubs) this.#repeat(scrubEveryMs, () => scrub.pass());
     if (this.#world.settings.pruneAfterSeconds > 0) this.#startPruning(settings, store, simulatedClock);
     if (settings.eraseAfterSeconds === 0) return;
-    const retention = retentionOf(settings, store, simulatedClock);
+    const retention = retentionOf(settings, store, simulatedClock, this.pruning);
     this.#repeat(eraseEveryMs, async () => {
       await retention.slice();
     });

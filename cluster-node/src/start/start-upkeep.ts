@@ -38,7 +38,12 @@ export function startUpkeep(startup: Startup, data: NodeData, node: ClusterNode,
     new LogCloser({ replica: node.replica, closedLogs, append: (records) => node.append(records), logger }),
   );
   const rules = new RetentionRules(config.node.retention);
-  const retention = new Retention({ ...common, rules, work: queues?.checkedWork });
+  const retention = new Retention({
+    ...common,
+    rules,
+    work: queues?.checkedWork,
+    mayHaveLeftovers: (reader) => node.pruning?.mayHaveLeftovers(reader) === true,
+  });
   runTask(startup, retention);
   observeRetention(metrics, retention);
 

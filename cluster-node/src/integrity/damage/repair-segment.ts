@@ -7,7 +7,7 @@ import { withSegment } from '../../replication/core/grow-tree.ts';
 import { leadsToHead } from '../../replication/wire/gap.ts';
 import { decodeSegment, type Gap, isAllErased, isGap } from '../../replication/wire/segment.ts';
 import { noteErasure } from '../../storage/pruning/erased-blocks.ts';
-import { noteMissed } from '../../storage/pruning/missed-entries.ts';
+import { noteMissed, noteRepaired } from '../../storage/pruning/missed-entries.ts';
 import { provenGap, storeGap } from '../../storage/pruning/stored-gaps.ts';
 import { postpone } from '../../storage/retention/progress.ts';
 import { lacksBodies } from '../../storage/store/archived-segment.ts';
@@ -66,6 +66,7 @@ export function repairSegment(
   indexes.reserve(batch, found.entries.length);
   const entries = found.entries.filter((entry) => entry !== undefined);
   showReturned(batch, found);
+  noteRepaired(batch);
   postpone(batch, { origin, firstSeq, untilMs: 0 });
   // After a restart, the indexes read only entries newer than their last flush. These entries may be older.
   if (settleDuplicates(batch, indexes, entries, own.ordinal) > 0) indexes.flush(batch);

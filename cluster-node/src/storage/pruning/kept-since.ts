@@ -4,12 +4,18 @@
  */
 import type { KeyValueReader } from '../store/key-value.ts';
 import type { LogStore } from '../store/log-store.ts';
+import { mayHaveGaps } from '../store/schema.ts';
 import { decodeNote, encodeNote, noteKey } from './notes.ts';
 
 const key = noteKey('kept since');
 
 export function keptSinceMs(reader: KeyValueReader): number {
   return decodeNote(reader.get('meta', key));
+}
+
+/** Whether pruning has ever been on at this node, or at one whose gaps it has. */
+export function hasEverPruned(reader: KeyValueReader): boolean {
+  return keptSinceMs(reader) > 0 || mayHaveGaps(reader);
 }
 
 /** Keeps the time between a quarter and a half of the period ahead of what is due, so that it is seldom written. */

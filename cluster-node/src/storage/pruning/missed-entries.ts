@@ -3,7 +3,7 @@
  * erasures or ends of keys, and this node may still show what those removed.
  *
  * ```
- * "pruning missed"     →  the time of the oldest such entry in milliseconds, u48; 0 for a gap
+ * "pruning missed"     →  the time of the oldest such entry in milliseconds, u48; 0 for a gap or a repair
  * "pruning comparing"     the comparison with other nodes has begun; entries that are missed from now on need another
  * ```
  */
@@ -12,13 +12,22 @@ import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import { isGap, type Segment, segmentFirstHlc } from '../../replication/wire/segment.ts';
 import type { Batch } from '../store/batch.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
+import { hasEverPruned } from './kept-since.ts';
 import { decodeNote, encodeNote, noteKey } from './notes.ts';
 
 const missedKey = noteKey('missed');
 const comparingKey = noteKey('comparing');
 
 export function noteMissed(batch: Batch, segment: Segment): void {
-  const timeMs = isGap(segment) ? 0 : hlcMs(segmentFirstHlc(segment));
+  noteMissedAt(batch, isGap(segment) ? 0 : hlcMs(segmentFirstHlc(segment)));
+}
+
+/** A repair can bring back messages from a peer that has missed their erasure. */
+export function noteRepaired(batch: Batch): void {
+  if (hasEverPruned(batch)) noteMissedAt(batch, 0);
+}
+
+function noteMissedAt(batch: Batch, timeMs: number): void {
   const note = batch.get('meta', missedKey);
   if (note === undefined || timeMs < decodeNote(note)) batch.put('meta', missedKey, encodeNote(timeMs));
 }

@@ -14,6 +14,7 @@ import { sizeOf } from '../store/head-record.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import type { LogStore } from '../store/log-store.ts';
 import type { Stretch } from '../store/quarantine.ts';
+import { isQuarantined } from '../store/quarantine.ts';
 import { entriesLeftIn, segmentAt, treeOf } from '../store/stored-log.ts';
 import type { Leftovers } from './leftovers.ts';
 import { RollCall, type RollCallParts } from './roll-call.ts';
@@ -44,7 +45,7 @@ export async function pruneOvertakenEnd(parts: OvertakenParts, gap: Gap, stop: A
   const isWitnessed = reports.some(({ hasSameRules }) => hasSameRules);
   while (!stop.aborted && sizeOf(store.flushed, origin) === size) {
     const segments = lastSegments(store.flushed, { origin, firstSeq: from, endSeq: size });
-    if (segments.length === 1 && isGap(segments[0])) return;
+    if (segments.length <= 1 && segments.every(isGap)) return;
     const left = segments.map((segment) => ({ origin, seqs: entriesLeftIn(segment).map(({ seq }) => seq) }));
     if (!isWitnessed && left.some((leftover) => leftovers.keptAmong(leftover).length > 0)) {
       throw stuck(origin, 'nodes with other rules have pruned messages that this one keeps. Give all the same rules');
@@ -52,7 +53,7 @@ export async function pruneOvertakenEnd(parts: OvertakenParts, gap: Gap, stop: A
     await leftovers.remove(left);
     await store.maintain((batch) => {
       const erased = lastSegments(batch, { origin, firstSeq: segments[0]?.firstSeq ?? from, endSeq: size });
-      if (erased.every(isAllErased)) pruneSegments(batch, checks, erased);
+      if (erased.length > 0 && erased.every(isAllErased)) pruneSegments(batch, checks, erased);
     });
   }
 }
@@ -71,19 +72,21 @@ async function reportsOn(parts: OvertakenParts, origin: string, size: number) {
 
 /** Throws unless the entries before the gap are this node's. It could not accept the gap otherwise. */
 function requireSameBranch({ store, checks: { hash } }: OvertakenParts, gap: Gap): void {
-  const own = segmentAt(store.flushed, gap.origin, gap.firstSeq);
+  const isDamaged = isQuarantined(store.flushed, gap.origin, gap.firstSeq);
+  const own = isDamaged ? undefined : segmentAt(store.flushed, gap.origin, gap.firstSeq);
   const rootBefore = (): Uint8Array => rootAt(treeOf(store.flushed, gap.origin), hash, gap.firstSeq);
   const isSame = isGap(own)
     ? own.head.size >= gap.head.size || joinGaps(hash, own, gap) !== undefined
-    : own?.firstSeq === gap.firstSeq && equalBytes(rootBefore(), treeBeforeGap(hash, gap).root());
+    : (isDamaged || own?.firstSeq === gap.firstSeq) && equalBytes(rootBefore(), treeBeforeGap(hash, gap).root());
   if (isSame) return;
   throw stuck(gap.origin, 'it forked before a part that is pruned. Start this node with an empty data folder');
 }
 
-/** As many of the last segments of a stretch as one transaction takes. */
+/** As many of the last segments of a stretch as one transaction takes. Stops at damage, whose repair waits for them to go. */
 function lastSegments(reader: KeyValueReader, { origin, firstSeq, endSeq }: Stretch): Segment[] {
   const segments: Segment[] = [];
   for (let [end, bytes] = [endSeq, 0]; end > firstSeq && bytes < stepBytes; ) {
+    if (isQuarantined(reader, origin, end - 1)) break;
     const segment = requireSegment(reader, origin, end - 1);
     segments.push(segment);
     end = segment.firstSeq;

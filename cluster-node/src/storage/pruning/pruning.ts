@@ -6,10 +6,11 @@ import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { listForks } from '../../integrity/forks/fork-log.ts';
 import type { Replica } from '../../replication/core/replica.ts';
 import type { Gap } from '../../replication/wire/segment.ts';
+import type { KeyValueReader } from '../store/key-value.ts';
 import type { CommonHistory } from './common-history.ts';
 import { isPruning, setPruning } from './erased-blocks.ts';
 import { holdingsFrom } from './holdings.ts';
-import { advanceKeptSince, keptSinceMs } from './kept-since.ts';
+import { advanceKeptSince, hasEverPruned, keptSinceMs } from './kept-since.ts';
 import { type LeftoverParts, Leftovers } from './leftovers.ts';
 import { hasMissed } from './missed-entries.ts';
 import { type OvertakenParts, pruneOvertakenEnd } from './overtaken-log.ts';
@@ -44,7 +45,7 @@ const rollCallMs = { min: 500, max: 60_000 };
 export class Pruning implements CommonHistory {
   /** Time between two calls of `prune` that find nothing to do, in milliseconds. */
   readonly everyMs: number;
-  readonly #parts: PruningParts & OvertakenParts;
+  readonly #parts: PruningParts & OvertakenParts & { readonly roster: Roster };
   readonly #afterMs: number;
   readonly #pruner: Pruner;
   readonly #rollCall: RollCall;
@@ -78,6 +79,13 @@ export class Pruning implements CommonHistory {
     // After a jump of the clock, records would go that this node has reported as kept.
     if (this.#parts.clock.wallMs() - this.#afterMs > this.#keptSinceMs) return false;
     return this.#common?.every((vector) => seq < (vector.get(origin) ?? 0)) === true;
+  }
+
+  /** Whether this node may hold messages that the other members have erased long ago. */
+  mayHaveLeftovers(reader: KeyValueReader): boolean {
+    const { replica, roster, clock } = this.#parts;
+    const dueMs = Math.max(keptSinceMs(reader), clock.wallMs() - this.#afterMs);
+    return (replica.overtaken.size > 0 || hasMissed(reader, dueMs)) && !roster.isEmpty;
   }
 
   /** For other members. */
@@ -150,16 +158,17 @@ export class Pruning implements CommonHistory {
       if (forks.some(({ peer }) => peer === node)) return { node, reason: 'forked' };
       return isReconciled && common !== undefined ? [] : { node, reason: 'behind' };
     });
-    if (!this.#isReconciled() || !replica.mayWrite)
-      blocking.push({ node: replica.membership.self.name, reason: 'behind' });
+    const hasToCompare = members.length > 0 && !this.#isReconciled();
+    if (hasToCompare || !replica.mayWrite) blocking.push({ node: replica.membership.self.name, reason: 'behind' });
     this.#common = blocking.length > 0 ? undefined : [own, ...members.flatMap(({ common }) => common ?? [])];
     const lagging = members.filter(({ isBehind }) => isBehind);
     this.#obstacles = blocking.length > 0 ? blocking : lagging.map(({ name }) => ({ node: name, reason: 'behind' }));
   }
 
-  /** Without pruning, erasures and ends of keys stay for ever, so only a gap from an earlier time can hide one. */
+  /** Without pruning, erasures and ends of keys stay for ever, so a missed entry is neither. */
   #isReconciled(): boolean {
     const { store, afterSeconds } = this.#parts;
-    return !hasMissed(store.flushed, afterSeconds === undefined ? 0 : Number.POSITIVE_INFINITY);
+    const prunes = afterSeconds !== undefined || hasEverPruned(store.flushed);
+    return !prunes || !hasMissed(store.flushed, Number.POSITIVE_INFINITY);
   }
 }

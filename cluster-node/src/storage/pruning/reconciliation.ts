@@ -1,8 +1,10 @@
 import type { Holdings } from '@grapevine/shared/contracts/pruning-api.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { isInternalTopic } from '@grapevine/shared/log/internal-topics.ts';
+import type { Batch } from '../store/batch.ts';
 import { readHeads } from '../store/head-record.ts';
 import type { LogStore } from '../store/log-store.ts';
+import { quarantinedAt } from '../store/quarantine.ts';
 import { entriesLeftIn } from '../store/stored-log.ts';
 import { nextSegments } from './holdings.ts';
 import type { Leftover, Leftovers } from './leftovers.ts';
@@ -19,21 +21,27 @@ const maxFound = 10_000;
 /** Segments that one transaction rewrites. Each can have 64 KiB, and commits wait meanwhile. */
 const segmentsPerStep = 16;
 /** Reconciled members that are asked. More than one, so that a single wrong one removes nothing. */
-const maxWitnesses = 3;
+const witnessCount = { min: 2, max: 3 };
+
+interface LogRest {
+  readonly origin: string;
+  next: number;
+  readonly size: number;
+}
 
 /**
  * One comparison of this node's messages with those of other members. A node needs it after it has missed entries that
  * are gone everywhere: it would otherwise show messages for ever that those had erased, or whose keys they had ended.
  *
  * Only *witnesses* count: members that have the same rules, and everything that this node has. A message is a leftover
- * if none of the reconciled witnesses has it. If there are none, as after a very long partition, all members must
- * respond, and a message is a leftover if any witness has erased it.
+ * if none of the reconciled witnesses has it. If there are fewer than two, all members must be witnesses. If there are
+ * none, as after a very long partition, a message is a leftover if any witness has erased it.
  */
 export class Reconciliation {
   readonly #parts: ReconciliationParts;
   #rollCall: RollCall;
   /** What is left to compare. Undefined before the start. */
-  #rest: { readonly origin: string; next: number; readonly size: number }[] | undefined;
+  #rest: LogRest[] | undefined;
   #found: Leftover[] = [];
 
   constructor(parts: ReconciliationParts) {
@@ -45,6 +53,7 @@ export class Reconciliation {
   async continue(stop: AbortSignal): Promise<boolean> {
     const { store, leftovers } = this.#parts;
     const members = await this.#rollCall.take();
+    if (members.length === 0) return false;
     const keptSinceMs = Math.max(0, ...members.map((member) => member.keptSinceMs));
     if (await store.maintain((batch) => forgetMissedSince(batch, keptSinceMs))) return true;
     const witnesses = witnessesAmong(members);
@@ -57,18 +66,19 @@ export class Reconciliation {
     // A witness may have erased a message a moment ago. So leftovers are removed only after this node has caught up
     // with the witnesses again, and has had time to erase such messages by itself.
     this.#rollCall = new RollCall(this.#parts);
-    await this.#search(witnesses, stop);
+    if (this.#rest === undefined) {
+      // The witnesses are chosen again: these may lack what this node has missed since it first asked them.
+      this.#rest = await store.maintain(begin);
+      return false;
+    }
+    await this.#search(this.#rest, witnesses, stop);
     if (this.#found.length > 0) return false;
     await store.maintain(endComparison);
     return true;
   }
 
-  async #search(witnesses: readonly Standing[], stop: AbortSignal): Promise<void> {
-    this.#rest ??= await this.#parts.store.maintain((batch) => {
-      beginComparison(batch);
-      return readHeads(batch).map(({ head: { origin, size } }) => ({ origin, next: 0, size }));
-    });
-    for (const log of witnesses.length === 0 ? [] : this.#rest) {
+  async #search(rest: readonly LogRest[], witnesses: readonly Standing[], stop: AbortSignal): Promise<void> {
+    for (const log of rest) {
       while (log.next < log.size && this.#found.length < maxFound) {
         stop.throwIfAborted();
         log.next = (await this.#comparePart(witnesses, log.origin, log.next)) ?? log.size;
@@ -79,6 +89,9 @@ export class Reconciliation {
   /** Returns where to continue, or undefined at the end of the shortest log. */
   async #comparePart(witnesses: readonly Standing[], origin: string, from: number): Promise<number | undefined> {
     const { store, leftovers, peerNamed } = this.#parts;
+    // The repair may wait for a leftover behind the damage. It is followed by another comparison.
+    const damaged = quarantinedAt(store.flushed, origin, from);
+    if (damaged !== undefined) return damaged.endSeq;
     const reports: Holdings[] = [];
     for (const { name } of witnesses) {
       const peer = peerNamed(name);
@@ -101,10 +114,15 @@ export class Reconciliation {
   }
 }
 
-/** Undefined if the comparison has to wait. None if this node is the only member. */
+function begin(batch: Batch): LogRest[] {
+  beginComparison(batch);
+  return readHeads(batch).map(({ head: { origin, size } }) => ({ origin, next: 0, size }));
+}
+
+/** Undefined if the comparison has to wait. */
 function witnessesAmong(members: readonly Standing[]): readonly Standing[] | undefined {
   const witnesses = members.filter(({ response, common }) => response === 'same-rules' && common !== undefined);
   const reconciled = witnesses.filter(({ isReconciled }) => isReconciled);
-  if (reconciled.length > 0) return reconciled.slice(0, maxWitnesses);
-  return witnesses.length === members.length ? witnesses : undefined;
+  if (reconciled.length < witnessCount.min && witnesses.length < members.length) return undefined;
+  return reconciled.length > 0 ? reconciled.slice(0, witnessCount.max) : witnesses;
 }

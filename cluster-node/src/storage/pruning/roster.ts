@@ -29,6 +29,10 @@ export class Roster {
     this.#forgetAtMs = parts.clock.monotonicMs() + parts.forgetAfterMs;
   }
 
+  get isEmpty(): boolean {
+    return this.#unheard.size === 0 && this.#parts.listed().length === 0;
+  }
+
   async names(): Promise<string[]> {
     const { store, listed, clock } = this.#parts;
     if (clock.monotonicMs() >= this.#forgetAtMs) this.#unheard.clear();

@@ -6,6 +6,7 @@ import { BackgroundTask } from '../../background-task.ts';
 import type { Batch } from '../store/batch.ts';
 import type { DataDamage } from '../store/damage.ts';
 import type { Indexes } from '../store/indexes.ts';
+import type { KeyValueReader } from '../store/key-value.ts';
 import { firstKey } from '../store/keys.ts';
 import type { LogStore } from '../store/log-store.ts';
 import type { ErasedEntry } from '../views/erasure.ts';
@@ -33,6 +34,8 @@ export interface RetentionParts {
   readonly rules: RetentionRules;
   readonly store: Pick<LogStore, 'maintain'>;
   readonly work?: UnfinishedWork | undefined;
+  /** While this is true, only age counts: a message whose erasure this node has missed must not displace another. */
+  readonly mayHaveLeftovers?: (reader: KeyValueReader) => boolean;
   readonly hash: TreeHash;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -133,8 +136,10 @@ export class Retention implements Stoppable {
     const expiry = { rules: this.#rules, nowMs };
     const more = eraseByAge(byAge, expiry);
     const lastPostponed = erasePostponed(postponed, expiry, this.#lastPostponed);
-    const nextTopic = this.#rules.hasSizes ? eraseBySize(bySize, this.#rules, this.#nextTopic ?? firstKey) : undefined;
-    const searches = this.#rules.hasKeys && this.#parts.clock.monotonicMs() >= this.#nextSearchMs;
+    const isCurrent = this.#parts.mayHaveLeftovers?.(batch) !== true;
+    const nextTopic =
+      isCurrent && this.#rules.hasSizes ? eraseBySize(bySize, this.#rules, this.#nextTopic ?? firstKey) : undefined;
+    const searches = isCurrent && this.#rules.hasKeys && this.#parts.clock.monotonicMs() >= this.#nextSearchMs;
     const nextReplaced = searches
       ? eraseReplaced(byKey, this.#rules, this.#nextReplaced ?? allOlder.from, nowMs)
       : undefined;

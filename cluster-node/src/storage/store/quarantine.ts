@@ -50,11 +50,16 @@ export function readQuarantined(reader: KeyValueReader, origin: string, firstSeq
 
 /** Whether entry `seq` is in quarantine now. */
 export function isQuarantined(reader: KeyValueReader, origin: string, seq: number): boolean {
+  return quarantinedAt(reader, origin, seq) !== undefined;
+}
+
+/** The stretch around entry `seq` that is in quarantine now. */
+export function quarantinedAt(reader: KeyValueReader, origin: string, seq: number): Stretch | undefined {
   for (const pair of reader.range('quarantine', seqsDownFrom(origin, seq))) {
-    const { endSeq, repairedMs } = decode(pair);
-    if (repairedMs === undefined) return seq < endSeq;
+    const record = decode(pair);
+    if (record.repairedMs === undefined) return seq < record.endSeq ? record : undefined;
   }
-  return false;
+  return undefined;
 }
 
 /** The start of the first stretch from entry `seq` on that is in quarantine now. */

@@ -1,0 +1,158 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { decodeSegment } from '../../../cluster-node/src/replication/wire/segment.ts';
+import { Scenario, shapeOf, shows, topics } from './scenario.ts';
+
+/** Copies the folder of the third node, and erases a message until no trace of that is left. */
+async function eraseAfterBackup(scenario, id) {
+  const [, b, c] = scenario.nodes;
+  await scenario.run(500);
+  const restore = c.copyFolder();
+  await scenario.erase(b, id);
+  await scenario.run();
+  assert.equal(shapeOf(b, b.signer.origin), 'gap 1');
+  return restore;
+}
+
+test('a message whose erasure a node has missed does not displace others from a topic with a size limit', async () => {
+  const scenario = await Scenario.start();
+  const [a, , c] = scenario.nodes;
+  for (const node of scenario.nodes) await scenario.restart(node, () => Object.assign(node.rules, { maxBytes: 1_300 }));
+  await scenario.run(5_000);
+  const publish = () => scenario.publish(a, topics.kept, 'x'.repeat(500));
+  const oldest = await publish();
+  const restore = await eraseAfterBackup(scenario, await publish());
+  await publish();
+  await scenario.restart(c, restore);
+  await scenario.run();
+  assert.ok(shows(c, oldest));
+  scenario.requireSteady();
+  await publish();
+  await scenario.run(3_000);
+  assert.equal(shows(c, oldest), false);
+});
+
+test('one wrong member takes nothing from a node while the third is down', async () => {
+  const scenario = await Scenario.start();
+  const [a, b, c] = scenario.nodes;
+  const kept = await scenario.publish(a, topics.kept);
+  const restore = await eraseAfterBackup(scenario, await scenario.publish(a, topics.kept));
+  b.process.pruning.holdings = () => ({ prunedFrom: 0, endSeq: 2, held: [] });
+  a.crash(false);
+  await scenario.restart(c, restore);
+  await scenario.run();
+  assert.ok(shows(c, kept));
+  a.start();
+  await scenario.run();
+  scenario.requireSteady();
+});
+
+test('a node that is left alone before it has compared prunes on, and compares when the others are back', async () => {
+  const scenario = await Scenario.start();
+  const [a, b, c] = scenario.nodes;
+  const id = await scenario.publish(a, topics.kept);
+  await scenario.restart(c, await eraseAfterBackup(scenario, id));
+  while (c.process?.pruning?.state().isReconciled !== false) await scenario.run(10);
+  for (const node of [a, b]) node.crash(false);
+  for (const node of [a, b]) await scenario.forget(node);
+  await scenario.publishExpiring(c, 1);
+  await scenario.run();
+  assert.equal(shapeOf(c, c.signer.origin), 'gap 1');
+  for (const node of [a, b]) node.start();
+  await scenario.run(40_000);
+  assert.equal(shows(c, id), false);
+});
+
+test('a backup is reconciled also after pruning was switched off', async () => {
+  const scenario = await Scenario.start({ pruneAfterSeconds: 10 });
+  const [a, b, c] = scenario.nodes;
+  const id = await scenario.publish(a, topics.kept);
+  await scenario.run(500);
+  const restore = c.copyFolder();
+  await scenario.erase(b, id);
+  await scenario.run(14_000);
+  assert.equal(shapeOf(b, b.signer.origin), 'erased');
+  for (const node of scenario.nodes)
+    await scenario.restart(node, () => Object.assign(node.rules, { pruneAfterSeconds: 0 }));
+  await scenario.restart(c, restore);
+  await scenario.run();
+  assert.equal(shows(c, id), false);
+});
+
+for (const [where, damaged, later] of [
+  ['at the start of a gap', 0, 0],
+  ['at the start of a gap in which its log ends', 0, 3],
+  ['inside a gap in which its log ends', 1, 3],
+]) {
+  test(`a backup is reconciled although it has damage ${where}`, async () => {
+    const scenario = await Scenario.start();
+    const [a, b, c] = scenario.nodes;
+    const { origin } = a.signer;
+    await scenario.publishExpiring(a, damaged + 1);
+    const id = await scenario.publish(a, topics.kept);
+    await scenario.run(300);
+    c.crash(false);
+    assert.ok(c.disk.flip(origin, c.disk.segments(origin)[damaged], 8 * 200));
+    await scenario.forget(c);
+    await scenario.publishExpiring(a, later);
+    await scenario.erase(b, id);
+    await scenario.run();
+    c.start();
+    await scenario.run(40_000);
+    assert.equal(shows(c, id), false);
+    scenario.requireSteady();
+  });
+}
+
+test('an erased message does not stay after a repair has copied it from a backup', async () => {
+  const scenario = await Scenario.start();
+  const [a, b, c] = scenario.nodes;
+  const { origin } = a.signer;
+  const id = await scenario.publish(a, topics.kept);
+  await scenario.restart(c, await eraseAfterBackup(scenario, id));
+  c.process.pruning.reconcile = async () => {};
+  await scenario.run(3_000);
+  b.crash(false);
+  while (!a.disk.flip(origin, a.disk.segments(origin)[0], 8 * 40)) await scenario.run(10);
+  await scenario.run(4_000);
+  assert.ok(shows(a, id));
+  b.start();
+  await scenario.restart(c);
+  await scenario.run();
+  assert.deepEqual(
+    scenario.nodes.map((node) => shows(node, id)),
+    [false, false, false],
+  );
+});
+
+test('a member that lacks the newest gap is no witness, although it had everything before', async () => {
+  const scenario = await Scenario.start();
+  const [a, b, c] = scenario.nodes;
+  const id = await scenario.publish(a, topics.kept);
+  await scenario.publish(a, topics.kept);
+  await scenario.run(500);
+  const restore = c.copyFolder();
+  let reported = a.process.pruning.state();
+  await scenario.publishExpiring(a, 1);
+  await scenario.run();
+  const [stale, held] = [a.process.pruning.state(), a.process.pruning.holdings(a.signer.origin, 0)];
+  await scenario.erase(b, id);
+  await scenario.run();
+  Object.assign(a.process.pruning, { state: () => reported, holdings: () => held });
+  // The gap with the erasure arrives only after the first roll call.
+  for (const node of [a, b]) node.alter = (message) => withoutLog(message, b.signer.origin);
+  await scenario.restart(c, restore);
+  await scenario.run();
+  for (const node of [a, b]) node.alter = undefined;
+  while (shapeOf(c, b.signer.origin) === '') await scenario.run(1);
+  reported = stale;
+  await scenario.run();
+  await scenario.restart(a);
+  await scenario.run();
+  assert.equal(shows(c, id), false);
+});
+
+function withoutLog(message, origin) {
+  if (message.type !== 'pull-response') return message;
+  return { ...message, pieces: message.pieces.filter(({ bytes }) => decodeSegment(bytes).origin !== origin) };
+}
