@@ -89,17 +89,6 @@ export class LmdbKeyValue implements Database {
     return this.#enqueue(deleted.length === 0 ? () => all : careful);
   }
 
-  /** Calls `changes` after all earlier writes, and applies exactly these. */
-  #enqueue(changes: () => readonly Change[]): Promise<void> {
-    const written = this.#written.then(() => this.#commit(changes()));
-    this.#written = written;
-    return written.catch((error: unknown) => {
-      // Writes called meanwhile fail with this one. Later ones may succeed.
-      if (this.#written === written) this.#written = Promise.resolve();
-      throw error;
-    });
-  }
-
   /** Bytes of all pages with data. The file is larger by its free pages, which later writes use. */
   get usedBytes(): number {
     const { all, free, bytes } = countPages(this.#databases.values(), 0);
@@ -188,6 +177,17 @@ export class LmdbKeyValue implements Database {
     } catch (error) {
       throw diskTrouble(await commitErrorOf(error));
     }
+  }
+
+  /** Calls `changes` after all earlier writes, and applies exactly these. */
+  #enqueue(changes: () => readonly Change[]): Promise<void> {
+    const written = this.#written.then(() => this.#commit(changes()));
+    this.#written = written;
+    return written.catch((error: unknown) => {
+      // Writes called meanwhile fail with this one. Later ones may succeed.
+      if (this.#written === written) this.#written = Promise.resolve();
+      throw error;
+    });
   }
 
   #packedFile(): PackedFile {

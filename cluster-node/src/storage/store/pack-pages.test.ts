@@ -98,22 +98,18 @@ test('packing does not undo a write that is too large for the journal and goes d
 test('deleting segments changes no other, and leaves no copy of a text that a wipe would miss', async (t) => {
   const { folder, database } = newDatabase(t);
   const seqs = upTo(2_048);
-  const isText = (seq) => seq % 23 === 0;
+  const isText = (seq) => seq % 50 === 0;
   const textOf = (seq) => Buffer.alloc(500, `text ${seq};`);
   await database.write(changes(seqs, (seq) => (isText(seq) ? textOf(seq) : Buffer.alloc(200))));
   // The same transaction needs new pages elsewhere, and gets those that the deletions have emptied.
-  const others = upTo(2_000).map((seq) => ({ table: 'postings', key: seqKey(origin, seq), value: Buffer.alloc(90) }));
-  await database.write([
-    ...changes(
-      seqs.filter((seq) => !isText(seq)),
-      () => undefined,
-    ),
-    ...others.toReversed(),
-  ]);
+  const later = upTo(1_500).map((i) => 5_000 + i);
+  const appended = changes(later, () => Buffer.alloc(2_200));
+  const deleted = seqs.filter((seq) => !isText(seq)).reverse();
+  await database.write([...changes(deleted, () => undefined), ...appended]);
   const texts = changes(seqs.filter(isText), textOf);
   assert.deepEqual(
     contents(database),
-    texts.map(({ key, value }) => Buffer.concat([key, value]).toHex()),
+    [...texts, ...appended].map(({ key, value }) => Buffer.concat([key, value]).toHex()),
   );
   await database.write(changes(seqs.filter(isText), () => Buffer.alloc(200)));
   await database.wipe(texts, directly, t.signal);
