@@ -64,28 +64,29 @@ test('a cluster whose nodes agree is green, with the time since when', async () 
   await screen.page.emulateMedia({ colorScheme: 'light' });
 });
 
-test('the overview shows what takes the space, when a disk is full, and what holds up pruning', async () => {
+test('the overview shows what takes the space, when a disk is full, and what holds up pruning', async (t) => {
   const rows = screen.page.getByRole('table', { name: 'Disk space' }).locator('td[data-label="Messages"]');
   await rows
     .filter({ hasText: /^[\d.]+ kB$/ })
     .nth(2)
     .waitFor();
   // A real forecast takes ten minutes.
-  const other = await ConsolePage.open(browser, cluster);
+  const profile = await browser.newContext({ viewport: { width: 1_360, height: 900 } });
+  t.after(() => profile.close());
   const nodes = [
     { name: 'node-1', ...sampleSpace },
     { name: 'node-2', disk: null, pruning: null },
   ];
-  await other.page.route('**/web/graphql', (route) =>
+  await profile.route('**/web/graphql', (route) =>
     route.request().postData()?.includes('query Space')
       ? route.fulfill({ json: { data: { cluster: { nodes } } } })
       : route.fallback(),
   );
+  const other = await ConsolePage.openIn(profile, cluster);
   await other.page.getByText('node-1 will fill its disk in 3 days').waitFor();
   await other.page.getByText('node-2 runs an earlier release, which holds up pruning at node-1').waitFor();
   await other.page.getByText('after 7 d, 5,000,000,000 pruned').waitFor();
   await other.pictures('disk-space');
-  await other.page.close();
 });
 
 test('an invalid token opens the sign-in form with the reason', async () => {
