@@ -320,6 +320,23 @@ test('a gap is repaired after damage to any of its fields', async () => {
   scenario.requireSteady();
 });
 
+test('a message that is damaged and repaired while it is young still expires', async () => {
+  const scenario = await Scenario.start({ eraseAfterSeconds: 10 });
+  const [a, b, c] = scenario.nodes;
+  const { origin } = a.signer;
+  const id = await scenario.publish(a, topics.expiring);
+  await scenario.run(300);
+  for (const node of [a, b]) node.crash(false);
+  // Its version, so that retention cannot read its time.
+  while (!c.disk.flip(origin, c.disk.segments(origin)[0], 3)) await scenario.run(10);
+  await scenario.run(2_000);
+  for (const node of [a, b]) node.start();
+  await scenario.run(5_000);
+  assert.ok(shows(c, id));
+  await scenario.run(5_000);
+  assert.equal(shows(c, id), false);
+});
+
 test('a damaged message that the others have pruned meanwhile leaves the views', async () => {
   const scenario = await Scenario.start();
   const [a, , c] = scenario.nodes;

@@ -80,16 +80,28 @@ function eraseInLog(slice: Slice, expiry: Expiry, origin: string, maxAgeSeconds:
   if (next !== start) writeAgeCursor(slice.batch, maxAgeSeconds, origin, next);
 }
 
-/** Returns whether nothing that has expired is left in the segment. */
+/** Returns whether the segment needs no further attempt. */
 function retry(slice: Slice, expiry: Expiry, place: Postponed, bytes: Uint8Array): boolean {
   try {
-    const needed = eraseExpired(slice, expiry, decodeStoredSegment(place.origin, place.firstSeq, bytes));
+    const segment = decodeStoredSegment(place.origin, place.firstSeq, bytes);
+    const needed = eraseExpired(slice, expiry, segment);
     slice.unfinished.push(...needed.map(({ topic, origin, seq }) => ({ topic, origin, seq })));
-    return needed.length === 0;
+    if (needed.length > 0) return false;
+    const untilMs = skippedExpiryMs(slice, expiry, segment);
+    if (untilMs !== undefined) postpone(slice.batch, { ...place, untilMs });
+    return untilMs === undefined;
   } catch (error) {
     skipDamaged(slice, expiry, place, error);
     return false;
   }
+}
+
+/** When a segment reaches the next age for which `eraseInLog` has already passed it, because it was damaged. */
+function skippedExpiryMs({ batch }: Slice, expiry: Expiry, segment: Segment): number | undefined {
+  const skipped = expiry.rules.agesSeconds.filter(
+    (age) => !isOlder(segment, age, expiry) && readAgeCursor(batch, age, segment.origin) > segment.firstSeq,
+  );
+  return skipped.length === 0 ? undefined : hlcMs(segment.head.hlc) + Math.min(...skipped) * 1_000 + 1;
 }
 
 function skipDamaged(slice: Slice, { nowMs }: Expiry, place: Omit<Postponed, 'untilMs'>, error: unknown): void {
