@@ -9,6 +9,7 @@ import { text } from 'node:stream/consumers';
 import { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { checkoutProgram } from '../../bin/package/checkout-programs.ts';
+import { familyPorts } from '../fixtures/free-base-port.ts';
 import { readIdentityKey } from '../fixtures/key-files.ts';
 import { pauseProcess } from '../fixtures/pause-process.ts';
 import { until } from '../fixtures/until.ts';
@@ -23,7 +24,7 @@ const readyMs = 120_000;
 export interface NodeFamilyOptions {
   /** Contains a folder for each node. */
   readonly dataDir: string;
-  /** Node i listens on this + i (HTTP) and this + 100 + i (UDP). */
+  /** From `freeBasePort`; `familyPorts` has the ports of each node. */
   readonly basePort: number;
   /** The host by which the others know node `number`; 127.0.0.1 by default. */
   readonly hostOf?: (number: number) => string;
@@ -55,7 +56,7 @@ export class NodeFamily implements AsyncDisposable {
   async start(number: number, settings: Readonly<Record<string, string>> = {}): Promise<NodeProcess> {
     const child = this.#spawn(number, 'inherit', settings);
     const signer = new IdentitySigner(readIdentityKey(this.#keyFile, 'node-identity'), 'node', systemClock);
-    const url = `http://127.0.0.1:${this.#options.basePort + number}`;
+    const url = `http://127.0.0.1:${familyPorts(this.#options.basePort, number).http}`;
     const node = new NodeProcess(child, new NodeApi(`node-${number}`, url, signer));
     this.#nodes.set(number, node);
     await node.ready();
@@ -76,10 +77,10 @@ export class NodeFamily implements AsyncDisposable {
     const settings = {
       GRAPEVINE_NODE__NAME: `node-${number}`,
       GRAPEVINE_NODE__DATA_DIR: this.folder(number),
-      GRAPEVINE_NODE__HTTP_PORT: `${basePort + number}`,
-      GRAPEVINE_NODE__UDP_PORT: `${basePort + 100 + number}`,
+      GRAPEVINE_NODE__HTTP_PORT: `${familyPorts(basePort, number).http}`,
+      GRAPEVINE_NODE__UDP_PORT: `${familyPorts(basePort, number).udp}`,
       GRAPEVINE_NODE__ADVERTISE_HOST: hostOf(number),
-      GRAPEVINE_NODE__SEEDS: `["${hostOf(1)}:${basePort + 101}", "${hostOf(2)}:${basePort + 102}"]`,
+      GRAPEVINE_NODE__SEEDS: JSON.stringify([1, 2].map((seed) => `${hostOf(seed)}:${familyPorts(basePort, seed).udp}`)),
       GRAPEVINE_SECRETS__CLUSTER_KEY_FILE: this.#keyFile,
       ...environment,
       ...special,
