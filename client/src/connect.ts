@@ -48,6 +48,8 @@ import { JobWatcher } from './queues/job-watcher.ts';
 import type { Transports } from './presence/resubscribe.ts';
 import type { Member } from './presence/member-list.ts';
 import { readSignals, type Signal, sendSignal } from './presence/signals.ts';
+import { SignalPace } from './presence/signal-pace.ts';
+import { whenAwake } from './transport/waking.ts';
 import type { JobHandle, JobWaitOptions } from './queues/job-handle.ts';
 import { Outbox, type OutboxChange, type OutboxOptions, type RefusedMessage } from './publishing/outbox.ts';
 import { readState, TopicState } from './reading/topic-state.ts';
@@ -154,16 +156,18 @@ export class Grapevine {
   readonly #reads: OwnReads;
   readonly #jobs: JobWatcher;
   readonly #outboxes: Outbox[] = [];
+  readonly #signalPace = new SignalPace();
   readonly #closing = new AbortController();
 
   constructor(options: ConnectOptions) {
-    warnOfUnknown(options, 'url', 'token', 'onConnection', 'fetch', 'WebSocket');
+    warnOfUnknown(options, 'url', 'token', 'subject', 'onConnection', 'fetch', 'WebSocket');
     this.#api = new Api(options);
     this.#reads = new OwnReads(this.#api.coverage);
     this.#streams = new Streams(this.#api, options.WebSocket);
     this.#subscriptions = new Subscriptions(this.#api, this.#streams);
     this.#publisher = new Publisher(this.#api, this.#subscriptions);
     this.#jobs = new JobWatcher(this.#transports, this.#closing.signal);
+    whenAwake(() => this.reconnect(), this.#closing.signal);
   }
 
   /** Who is signed in at the gateway, and how to sign in and out. Only a client without a token has a session. */
@@ -175,6 +179,24 @@ export class Grapevine {
   /** Like the option `onConnection`, for listeners that come and go. Calls `listener` at once with the current state. Returns a function that ends this. */
   watchConnection(listener: (error: GrapevineError | undefined) => void): () => void {
     return this.#api.connection.watch(listener);
+  }
+
+  /**
+   * Calls `listener` when this client may read or do other things than before: its token has other claims, it has a
+   * valid one again, or its user is gone. Read again then, as the hooks do. Returns a function that ends this.
+   */
+  watchToken(listener: () => void): () => void {
+    return this.#api.credentials.watch(listener);
+  }
+
+  /**
+   * Retries now, and replaces connections that do not respond within 2 s. Pages do this by themselves when the user
+   * comes back. In React Native, call it when the app becomes active or the network changes.
+   */
+  reconnect(): void {
+    if (this.#closing.signal.aborted) return;
+    this.#streams.check();
+    void this.#api.reconnect();
   }
 
   /**
@@ -308,9 +330,12 @@ export class Grapevine {
     return new Audit(this.#api);
   }
 
-  /** Sends a small JSON value that is not stored, such as "is typing". The current readers of the topic get it at most once. */
+  /**
+   * Sends a small JSON value that is not stored, such as "is typing". The current readers of the topic get it at most
+   * once. Over the server's limit, signals are paced, and those that newer ones displace throw `RATE_LIMITED`.
+   */
   signal(topic: string, body: unknown, { signal }: Pick<PageOptions, 'signal'> = {}): Promise<void> {
-    return sendSignal(this.#transports, topic, body, signal);
+    return sendSignal(this.#transports, this.#signalPace, topic, body, signal);
   }
 
   /** The signals of a topic from `ready` on. Reconnects by itself, and misses those in between. Ends with the loop, or with `signal`. */
@@ -358,6 +383,7 @@ export class Grapevine {
   /**
    * Asks the function for tokens now, for example because the user's permissions have changed. Later calls use the new token, and subscriptions
    * continue with it. If the function fails, this throws, and the old token stays in use.
+   * If it returns a token of another user, this throws `UNAUTHENTICATED`, and the client stops.
    */
   async renewToken(): Promise<void> {
     this.#streams.switchToken(await this.#api.credentials.renew());
@@ -366,6 +392,7 @@ export class Grapevine {
   /** Ends all subscriptions, leaves all topics, stops sending from outboxes, and lets workers finish their jobs. */
   close(): void {
     this.#closing.abort();
+    this.#api.connection.close();
     this.#subscriptions.close();
     this.#streams.retire();
     for (const outbox of this.#outboxes) outbox.close();

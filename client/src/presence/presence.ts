@@ -1,6 +1,6 @@
 import { documents } from '../documents.ts';
 import { randomKey } from '../message.ts';
-import { reasonOf } from '../transport/retry.ts';
+import { pause, reasonOf } from '../transport/retry.ts';
 import { endedBy } from '../transport/when-aborted.ts';
 import {
   type ChangeData,
@@ -12,6 +12,12 @@ import {
 } from './member-list.ts';
 import { resubscribe, type Transports } from './resubscribe.ts';
 import { asJson } from './signals.ts';
+
+/**
+ * Least time between two changes of a member's state, in milliseconds. A change is two messages on the WebSocket, and
+ * the server takes 20 a second.
+ */
+const changeGapMs = 125;
 
 export interface PresenceOptions<State = unknown> {
   /** What the others see of this client: a small JSON value. Without it, the client sees the members but is not one. */
@@ -41,6 +47,7 @@ export class Presence<State = unknown> {
   #joined: AbortController | undefined;
   #updates: Promise<unknown> = Promise.resolve();
   #lastUpdate = 0;
+  #nextChangeMs = 0;
   #failure: { readonly error: unknown } | undefined;
   /** Called once, at the next change or at the end. */
   #waiting: (() => void)[] = [];
@@ -87,11 +94,20 @@ export class Presence<State = unknown> {
     return this.#changesSince(this.#list, this.count);
   }
 
-  /** Replaces the state of this client. Of several calls that wait, only the last one is sent. After an error, the earlier state stays. */
+  /**
+   * Replaces the state of this client. It can be called for every move of a mouse: up to eight changes a second are
+   * sent, and of several calls that wait, only the last one. After an error, the earlier state stays.
+   */
   async update(state: State): Promise<void> {
     const json = asJson(state);
     const number = ++this.#lastUpdate;
-    const done = this.#updates.then(() => (number === this.#lastUpdate ? this.#join(json) : undefined));
+    const done = this.#updates.then(async () => {
+      const waitMs = Math.min(changeGapMs, this.#nextChangeMs - Date.now());
+      if (waitMs > 0 && number === this.#lastUpdate) await pause(waitMs);
+      if (number !== this.#lastUpdate) return;
+      this.#nextChangeMs = Date.now() + changeGapMs;
+      await this.#join(json);
+    });
     this.#updates = done.catch(() => undefined);
     await done;
   }

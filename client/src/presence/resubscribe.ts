@@ -41,7 +41,8 @@ export async function* resubscribe<Event>(
         }
       } catch (error) {
         if (signal.aborted || !(error instanceof GrapevineError) || !error.retryable) throw error;
-        api.connection.fails(signal, error);
+        // `streams` reports a lost connection, and a member that changes too often is not offline.
+        if (!['CONNECTION_FAILED', 'RATE_LIMITED'].includes(error.code)) api.connection.fails(signal, error);
         lastRetryMs ??= Date.now() + retryForMs;
         if (error.code === 'CONNECTION_FAILED') await streams.reconnected(signal);
         else if (Date.now() > lastRetryMs) throw error;

@@ -2,8 +2,9 @@ import { GrapevineError } from '../client-error.ts';
 import { documents } from '../documents.ts';
 import { asSubscription } from '../reading/as-subscription.ts';
 import type { Subscription } from '../reading/subscriptions.ts';
-import { unlessAborted } from '../transport/retry.ts';
+import { reasonOf, unlessAborted } from '../transport/retry.ts';
 import { resubscribe, type Transports } from './resubscribe.ts';
+import type { SignalPace } from './signal-pace.ts';
 
 /** Characters of JSON above which no server accepts a body or state. A far larger one would make it close the WebSocket. */
 const maxJsonLength = 65_536;
@@ -16,21 +17,29 @@ export interface Signal<Body = unknown> {
   readonly body: Body;
 }
 
-/** Sends a signal on an open WebSocket that has room for it, or else in a request. It is not retried, because it could arrive twice. */
+/**
+ * Sends a signal on an open WebSocket that has room for it, or else in a request. It is not retried after a lost
+ * connection, because it could arrive twice.
+ */
 export async function sendSignal(
   { api, streams }: Transports,
+  pace: SignalPace,
   topic: string,
   body: unknown,
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const variables = { topic, body: asJson(body) };
   const request = (): Promise<unknown> => api.graphql(documents.signal, variables, { signal, retryForMs: 0 });
-  const sent = streams.mutate(documents.signal, variables)?.catch((error: GrapevineError) => {
-    // A connection keeps its token, whereas a request can get another one.
-    if (error.code === 'FORBIDDEN' && api.credentials.isRenewable) return request();
-    throw error;
-  });
-  await unlessAborted(sent ?? request(), signal);
+  const send = (): Promise<unknown> => {
+    if (signal?.aborted) throw reasonOf(signal);
+    const sent = streams.mutate(documents.signal, variables)?.catch((error: GrapevineError) => {
+      // A connection keeps its token, whereas a request can get another one.
+      if (error.code === 'FORBIDDEN' && api.credentials.isRenewable) return request();
+      throw error;
+    });
+    return sent ?? request();
+  };
+  await unlessAborted(pace.run(topic, send), signal);
 }
 
 /** Subscribes at once, and until `ended` is aborted. */

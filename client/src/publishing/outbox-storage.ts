@@ -8,11 +8,21 @@ export interface OutboxStorage {
 
 const store = 'outbox';
 
+/** The storage of the platform. Without one it is empty and refuses writes, so that a server can render a page. */
+export function defaultStorage(): OutboxStorage {
+  if (globalThis.indexedDB !== undefined) return browserStorage;
+  const refuse = (): Promise<never> =>
+    Promise.reject(
+      new TypeError('This platform has no IndexedDB. Pass a storage to outbox(), for example AsyncStorage.'),
+    );
+  return { getItem: refuse, setItem: refuse, removeItem: refuse, getAllKeys: async () => [] };
+}
+
 /**
  * IndexedDB: unlike `localStorage`, it shows all tabs the same state at the same time. Each operation opens the database, because
  * mobile browsers close the connections of pages in the background.
  */
-export const browserStorage: OutboxStorage = {
+const browserStorage: OutboxStorage = {
   getItem: async (key) => (await run('readonly', (items) => items.get(key))) ?? null,
   setItem: async (key, value) => void (await run('readwrite', (items) => items.put(value, key))),
   removeItem: async (key) => void (await run('readwrite', (items) => items.delete(key))),

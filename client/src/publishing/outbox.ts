@@ -4,8 +4,9 @@ import type { Subscriptions } from '../reading/subscriptions.ts';
 import type { Api } from '../transport/api.ts';
 import { isTooLarge } from '../transport/json-request.ts';
 import { isBriefAttempt, pause, pauseMs } from '../transport/retry.ts';
+import { whenAwake } from '../transport/waking.ts';
 import { FullTopics } from './full-topics.ts';
-import { browserStorage, type OutboxStorage } from './outbox-storage.ts';
+import { defaultStorage, type OutboxStorage } from './outbox-storage.ts';
 import { charactersPerRequest, itemsPerRequest, publishDrafts } from './publishing.ts';
 
 /** A message that the cluster refused for good, and why. */
@@ -27,7 +28,7 @@ export interface OutboxChange {
 export interface OutboxOptions {
   /** Where messages wait. Browsers have a storage by themselves; React Native's `AsyncStorage` fits as it is. */
   readonly storage?: OutboxStorage;
-  /** Tells outboxes with the same storage apart: with tokens, choose one per account. `grapevine-outbox` when absent. */
+  /** Tells outboxes with the same storage apart: with API keys, choose one per account. `grapevine-outbox` when absent. */
   readonly name?: string;
   /** Receives messages that can never be sent, for example because they are too large. They are logged when it is absent. */
   readonly onRefused?: (message: RefusedMessage) => void | Promise<void>;
@@ -35,6 +36,9 @@ export interface OutboxOptions {
 
 /** Digits of the number that keeps stored messages in order: enough for microseconds. */
 const placeDigits = 16;
+
+/** How long the outbox waits for the first token to learn who its user is, in milliseconds. Writing must work offline. */
+const firstTokenMs = 1_000;
 
 interface Stored {
   readonly key: string;
@@ -44,7 +48,7 @@ interface Stored {
 /**
  * Messages that were written offline. They are stored first, survive a restart, and are sent in order as soon as the cluster
  * can be reached; only a topic whose queue is full lets others pass. Each has an idempotency key, so that sending it again stores nothing twice. Tabs can share an outbox.
- * Each user who signs in at the gateway has their own.
+ * Each user has their own: a client neither lists nor sends what another user wrote.
  */
 export class Outbox {
   readonly #api: Api;
@@ -54,8 +58,6 @@ export class Outbox {
   readonly #onRefused: (message: RefusedMessage) => void | Promise<void>;
   readonly #listeners = new Set<(change: OutboxChange) => void>();
   readonly #closed = new AbortController();
-  /** Sends what other tabs left behind when their user comes to this one. */
-  readonly #wake = (): void => void this.#send();
   readonly #full = new FullTopics();
   /** By key, the topics of the messages that were passed over for a full queue, so that they are not read for each request. */
   readonly #passed = new Map<string, string>();
@@ -73,16 +75,14 @@ export class Outbox {
     subscriptions: Subscriptions,
     { storage, name = 'grapevine-outbox', onRefused = logRefused }: OutboxOptions,
   ) {
-    if (storage === undefined && globalThis.indexedDB === undefined) {
-      throw new TypeError('This platform has no IndexedDB. Pass a storage to outbox(), for example AsyncStorage.');
-    }
     this.#api = api;
     this.#subscriptions = subscriptions;
-    this.#storage = storage ?? browserStorage;
+    this.#storage = storage ?? defaultStorage();
     this.#name = name;
     this.#onRefused = onRefused;
-    globalThis.document?.addEventListener('visibilitychange', this.#wake);
-    this.#wake();
+    // Sends what other tabs left behind when their user comes to this one.
+    whenAwake(() => void this.#send(), this.#closed.signal);
+    void this.#send();
   }
 
   /** Resolves once the message is stored on this device. It is sent in the background. */
@@ -121,7 +121,6 @@ export class Outbox {
   close(): void {
     this.#closed.abort();
     this.#waiting?.abort();
-    globalThis.document?.removeEventListener('visibilitychange', this.#wake);
   }
 
   async #store(draft: Draft): Promise<void> {
@@ -129,10 +128,11 @@ export class Outbox {
     const place = String(this.#lastPlace).padStart(placeDigits, '0');
     const prefix = await this.#prefix();
     if (prefix === undefined) throw new GrapevineError('SIGNED_OUT', 'No user has signed in.');
+    await this.#learnUser();
     // The key at the end tells apart what two tabs store in the same moment.
-    await this.#storage.setItem(`${prefix}${place}/${draft.idempotencyKey}`, JSON.stringify(draft));
+    await this.#storage.setItem(`${prefix}${place}${this.#author}/${draft.idempotencyKey}`, JSON.stringify(draft));
     this.#report('waiting', draft);
-    this.#wake();
+    void this.#send();
   }
 
   /** Resolves when nothing waits any more, or the outbox is closed. */
@@ -159,7 +159,7 @@ export class Outbox {
         // Messages also wait if the token is refused, because a later one can send them. A session reports its own end.
         if (error instanceof GrapevineError && error.code !== 'SIGNED_OUT') connection.fails(this, error);
         else connection.remove(this);
-        await pause(pauseMs(attempt++, error), signal).catch(() => undefined);
+        await this.#api.pause(pauseMs(attempt++, error), signal).catch(() => undefined);
       }
     }
     connection.remove(this);
@@ -229,7 +229,7 @@ export class Outbox {
     const next: Stored[] = [];
     let characters = 0;
     this.#full.review();
-    for (const key of await this.#keys()) {
+    for (const key of await this.#keys(() => this.#api.token(this.#closed.signal))) {
       const topic = this.#passed.get(key);
       if (topic !== undefined && this.#full.has(topic)) continue;
       this.#passed.delete(key);
@@ -247,11 +247,33 @@ export class Outbox {
     return next;
   }
 
-  async #keys(): Promise<readonly string[]> {
+  /**
+   * The keys of the user's messages, and of those without an author, oldest first. While the user is unknown, as on a
+   * page that was loaded offline, these are all keys. So sending passes a `learnUser` that throws in that case.
+   */
+  async #keys(learnUser: () => Promise<unknown> = () => this.#learnUser()): Promise<readonly string[]> {
     const prefix = await this.#prefix();
     if (prefix === undefined) return [];
-    const keys = await this.#storage.getAllKeys();
-    return keys.filter((key) => key.startsWith(prefix)).sort();
+    const keys = (await this.#storage.getAllKeys()).filter((key) => key.startsWith(prefix)).sort();
+    const authorIn = (key: string): string | undefined => key.slice(prefix.length + placeDigits).split('/')[0];
+    if (keys.some(authorIn)) await learnUser();
+    const author = this.#author;
+    return keys.filter((key) => !author || ['', author].includes(authorIn(key) ?? ''));
+  }
+
+  /** Marks the keys of the user of a token, such as `@ada`. Empty if the user is unknown, or has a session. */
+  get #author(): string {
+    const { subject } = this.#api.credentials;
+    return subject === undefined ? '' : `@${encodeURIComponent(subject)}`;
+  }
+
+  /** Waits briefly for the first token, which says who the user is. Never fails. */
+  async #learnUser(): Promise<void> {
+    if (this.#author || this.#api.session) return;
+    const late = new AbortController();
+    const timer = setTimeout(() => late.abort(), firstTokenMs);
+    await this.#api.token(late.signal).catch(() => undefined);
+    clearTimeout(timer);
   }
 
   /** The beginning of the keys of this outbox; undefined until a user has signed in. */

@@ -4,7 +4,7 @@ import { type Message, type MessageData, messageFrom } from '../message.ts';
 import type { MessageFilter } from '../message-filter.ts';
 import { oneByOne } from '../publishing/one-by-one.ts';
 import type { Api } from '../transport/api.ts';
-import { pause, pauseMs } from '../transport/retry.ts';
+import { pauseMs } from '../transport/retry.ts';
 import type { Streams } from '../transport/streams.ts';
 import { endedBy, whenAborted } from '../transport/when-aborted.ts';
 import { asSubscription } from './as-subscription.ts';
@@ -97,13 +97,13 @@ class StartPosition {
   }
 
   /** Retries until the position is found. Throws errors that a retry cannot solve, and when `signal` is aborted. */
-  async found(signal: AbortSignal): Promise<string> {
+  async found(api: Api, signal: AbortSignal): Promise<string> {
     for (let attempt = 0; ; attempt++) {
       try {
         return await this.find();
       } catch (error) {
         if (!(error instanceof GrapevineError) || !error.retryable) throw error;
-        await pause(pauseMs(attempt, error), signal);
+        await api.pause(pauseMs(attempt, error), signal);
       }
     }
   }
@@ -152,7 +152,7 @@ export class Subscriptions {
       if (this.#open.size > 0) this.#api.connection.works(ended.signal);
       else this.#api.connection.remove(ended.signal);
     });
-    const position = start.found(ended.signal);
+    const position = start.found(this.#api, ended.signal);
     const ready = position.then(
       () => undefined,
       (error: unknown) => {
@@ -238,11 +238,11 @@ export class Subscriptions {
         const isOldServer: boolean | undefined = isChecked && unknownDocument.includes(error.code);
         isChecked = failIfExpired && !isOldServer;
         if (isOldServer) continue;
-        if (recover && error.code === 'HISTORY_EXPIRED') recovery = recover;
-        else if (error.retryable) connection.fails(signal, error);
-        else throw error;
         wasRefused = error.code !== 'CONNECTION_FAILED';
-        await (wasRefused ? pause(pauseMs(attempt++, error), signal) : this.#streams.reconnected(signal));
+        if (recover && error.code === 'HISTORY_EXPIRED') recovery = recover;
+        else if (!error.retryable) throw error;
+        else if (wasRefused) connection.fails(signal, error);
+        await (wasRefused ? this.#api.pause(pauseMs(attempt++, error), signal) : this.#streams.reconnected(signal));
       }
     }
   }

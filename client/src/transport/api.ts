@@ -1,10 +1,20 @@
 import { errorFrom, GrapevineError } from '../client-error.ts';
+import { documents } from '../documents.ts';
 import { Coverage } from '../reading/consistency.ts';
 import { ConnectionState } from './connection-state.ts';
 import { CookieSession, sessionHeader } from './cookie-session.ts';
 import { Credentials, type TokenSource } from './credentials.ts';
-import { defaultTimeoutMs, type Fetch, type JsonRequest, type RequestOptions, sendJson } from './json-request.ts';
+import {
+  defaultTimeoutMs,
+  type Fetch,
+  type JsonRequest,
+  type RequestOptions,
+  sendJson,
+  type TransportError,
+} from './json-request.ts';
 import { briefMs, isBriefAttempt, pause, pauseMs, unlessAborted } from './retry.ts';
+import type { User } from './user.ts';
+import { checkMs } from './waking.ts';
 
 export const graphqlPath = '/web/graphql';
 
@@ -14,6 +24,9 @@ const briefIfLeftMs = briefMs + 4_000;
 /** A long poll that is refused for its token after this time, in milliseconds, was accepted at first: the token has expired during its wait. */
 const refusedLaterMs = 1_000;
 
+/** Browsers keep up to so many connections to a host. */
+const pooledConnections = 6;
+
 /** After these errors, a call may succeed with a new token. */
 const refusals: readonly string[] = ['UNAUTHENTICATED', 'REVOKED', 'SIGNED_OUT', 'UNKNOWN_CELL', 'WRONG_CELL'];
 
@@ -22,6 +35,11 @@ export interface ApiOptions {
   readonly url: string;
   /** Without this option, the client uses the session of the user who has signed in at the gateway. */
   readonly token?: TokenSource;
+  /**
+   * The claim `sub` that the tokens must have. Without it, the client belongs to the user of its first token. Set it if
+   * the application starts offline, so that what the outbox stores before the first token is sent as no other user.
+   */
+  readonly subject?: string | undefined;
   /**
    * Is called when calls fail and are retried, with the error, and without one as soon as they succeed again: for example to
    * show that the application is offline. An error that is not `retryable` needs other credentials: `SIGNED_OUT` when the user's
@@ -66,6 +84,11 @@ export class Api {
   /** The gateway's address, without a slash at the end. */
   readonly url: string;
   readonly #fetch: Fetch;
+  /** Makes the requests time out that have no response yet and will be sent again. */
+  readonly #unanswered = new Set<() => void>();
+  /** Ends the pauses of calls, subscriptions and outboxes that wait for their next attempt. */
+  readonly #pauses = new Set<() => void>();
+  #isChecking = false;
 
   constructor(options: ApiOptions) {
     const { url, token = '', onConnection } = options;
@@ -76,13 +99,47 @@ export class Api {
       );
     }
     this.url = url.replace(/\/+$/, '');
-    this.connection = new ConnectionState(onConnection);
+    this.connection = new ConnectionState(onConnection, async () => {
+      if (this.#pauses.size === 0) await this.ping({ isBrief: true });
+    });
     // `token: undefined` is a mistake, such as a missing environment variable.
-    const session = 'token' in options ? undefined : new CookieSession(this.url, fetch, this.connection);
+    const session =
+      'token' in options ? undefined : new CookieSession(this.url, fetch, this.connection, (user) => this.#enter(user));
     this.session = session;
-    this.credentials = new Credentials(session === undefined ? token : () => session.tag());
-    session?.onEnded((tag) => this.credentials.discard(tag));
+    this.credentials = new Credentials(session ? () => session.tag() : token, options.subject, session !== undefined);
     this.#fetch = fetch;
+  }
+
+  /** Makes the smallest call, once. */
+  ping(options: RequestOptions): Promise<unknown> {
+    return this.graphql(documents.ping, {}, { ...options, retryForMs: 0 });
+  }
+
+  /** The pause before a retry. `reconnect` ends it. */
+  pause(ms: number, signal: AbortSignal | undefined): Promise<void> {
+    return pause(ms, signal, this.#pauses);
+  }
+
+  /**
+   * Retries now, and finds out whether the connections that `fetch` keeps open still work. If not, the waiting
+   * requests are sent again. `fetch` closes a connection only when a request on it is aborted, so this sends one on each.
+   */
+  async reconnect(): Promise<void> {
+    for (const end of this.#pauses) end();
+    const token = this.credentials.ready;
+    if (token === undefined || this.#isChecking) return;
+    this.#isChecking = true;
+    const ping = { method: 'POST', path: graphqlPath, body: { query: documents.ping } } as const;
+    const timesOut = (): Promise<boolean> =>
+      this.#send(ping, token, { timeoutMs: checkMs, retryForMs: 0 }).then(
+        () => false,
+        (error: TransportError) => error.failure === 'timeout',
+      );
+    if (await timesOut()) {
+      for (const giveUp of this.#unanswered) giveUp();
+      await Promise.all(Array.from({ length: pooledConnections - 1 }, timesOut));
+    }
+    this.#isChecking = false;
   }
 
   /** Returns the data of a GraphQL query or mutation. Throws `GrapevineError`. */
@@ -109,21 +166,34 @@ export class Api {
     const lastRetryMs = Date.now() + options.retryForMs;
     for (let attempt = 0; ; attempt++) {
       const isBrief = isBriefAttempt(attempt) && !options.isLongPoll && lastRetryMs - Date.now() >= briefIfLeftMs;
+      const isRepeated = options.retryForMs > 0 || options.isBrief || options.isLongPoll;
+      const unanswered = isRepeated ? this.#unanswered : undefined;
       try {
-        return await this.#sendAuthorized(call, { isBrief, ...options });
+        return await this.#sendAuthorized(call, { isBrief, unanswered, ...options });
       } catch (error) {
         if (!(error instanceof GrapevineError)) throw error;
         // A session reports its own end.
-        if (this.session === undefined && refusals.includes(error.code)) this.connection.stillFails(this, error);
+        if (this.session === undefined && refusals.includes(error.code)) {
+          this.credentials.refused();
+          this.connection.stillFails(this, error);
+        }
         if (!error.retryable) throw error;
-        // A read that gets `NOT_YET` only waits for its messages, while other calls work.
-        if (error.code !== 'NOT_YET') this.connection.fails(this, error);
+        // Other calls work while a read waits for its messages (`NOT_YET`), or a signal is over its limit.
+        const isOutage = error.code !== 'NOT_YET' && (error.code !== 'RATE_LIMITED' || options.retryForMs > 0);
+        if (isOutage) this.connection.fails(this, error);
         const waitMs = pauseMs(attempt, error);
         if (Date.now() + waitMs > lastRetryMs) throw error;
         options.onRetry?.(error);
-        await pause(waitMs, options.signal);
+        await this.pause(waitMs, options.signal);
       }
     }
+  }
+
+  /** Takes over a change of the session. */
+  #enter(user: User | undefined): void {
+    const { credentials } = this;
+    if (user === undefined) credentials.discard(credentials.ready);
+    credentials.setGrant(user ? user.tag + user.scopes : '');
   }
 
   /** Sends a request that the server refused for its token once more if there is a new token. */
@@ -131,7 +201,7 @@ export class Api {
     const { credentials } = this;
     const { signal, isLongPoll = false } = options;
     for (let mayRenew = credentials.isRenewable; ; mayRenew = false) {
-      const token = credentials.ready ?? (await inTime(credentials.token(), signal));
+      const token = credentials.ready ?? (await this.token(signal));
       const sentMs = Date.now();
       let response: unknown;
       try {
@@ -149,6 +219,11 @@ export class Api {
         credentials.discard(token);
       }
     }
+  }
+
+  /** The current token. Throws as `Credentials.token` does, and if the application's function takes too long. */
+  token(signal: AbortSignal | undefined): Promise<string> {
+    return inTime(this.credentials.token(), signal);
   }
 
   /** Asks the application for a token instead of one that got `FORBIDDEN`. Returns whether another one has arrived in time. */

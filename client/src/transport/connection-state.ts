@@ -1,22 +1,38 @@
 import type { GrapevineError } from '../client-error.ts';
 
+/** Least time between two probes during an outage, in milliseconds. With jitter it is up to twice as long. */
+const probeMs = 3_000;
+
 export type ConnectionListener = (error: GrapevineError | undefined) => void;
 
 /** Combines the state of a client's parts, which are its calls and each subscription, and reports when the whole stops or resumes working. */
 export class ConnectionState {
   readonly #failing = new Map<object, GrapevineError>();
   readonly #listeners = new Set<ConnectionListener>();
+  readonly #probe: () => Promise<unknown>;
   #error: GrapevineError | undefined;
+  #isProbing = false;
 
-  constructor(onChange: ConnectionListener | undefined) {
+  /**
+   * `probe` makes a call. It is used during an outage while anybody listens, because nothing else may be left that
+   * retries: a page that shows "offline" in the place of its room has no subscription.
+   */
+  constructor(onChange: ConnectionListener | undefined, probe: () => Promise<unknown>) {
     if (onChange) this.#listeners.add(onChange);
+    this.#probe = probe;
   }
 
   /** Calls `listener` with the current state, and with each change. Returns a function that ends this. */
   watch(listener: ConnectionListener): () => void {
     this.#listeners.add(listener);
+    this.#probeSoon();
     listener(this.#error);
     return () => void this.#listeners.delete(listener);
+  }
+
+  /** Ends the reports and the probes. */
+  close(): void {
+    this.#listeners.clear();
   }
 
   fails(part: object, error: GrapevineError): void {
@@ -45,6 +61,23 @@ export class ConnectionState {
     const error = errors.filter(({ retryable }) => !retryable).pop() ?? errors[0];
     if (error?.code === this.#error?.code || (error?.retryable && this.#error?.retryable)) return;
     this.#error = error;
+    this.#probeSoon();
     for (const listener of this.#listeners) listener(error);
+  }
+
+  get #needsProbe(): boolean {
+    return this.#error?.retryable === true && this.#listeners.size > 0;
+  }
+
+  #probeSoon(): void {
+    if (this.#isProbing || !this.#needsProbe) return;
+    this.#isProbing = true;
+    const probe = async (): Promise<void> => {
+      if (this.#needsProbe) await this.#probe().catch(() => undefined);
+      this.#isProbing = false;
+      this.#probeSoon();
+    };
+    // A program for Node that has nothing else to do ends. Other platforms have numbers as timers.
+    (setTimeout(probe, probeMs * (1 + Math.random())) as { unref?(): void }).unref?.();
   }
 }

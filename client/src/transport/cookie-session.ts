@@ -44,7 +44,7 @@ export class CookieSession implements Session {
   readonly #url: string;
   readonly #fetch: Fetch;
   readonly #connection: ConnectionState;
-  readonly #onEnded: ((tag: string) => void)[] = [];
+  readonly #onChange: (user: User | undefined) => void;
   readonly #listeners = new Set<(user: User | undefined) => void>();
   /** The tag of the first user. */
   #owner: string | undefined;
@@ -52,7 +52,9 @@ export class CookieSession implements Session {
   #state: User | GrapevineError | undefined;
   #loading: Promise<User | GrapevineError> | undefined;
 
-  constructor(url: string, fetch: Fetch, connection: ConnectionState) {
+  /** `onChange` is called like the listeners of `watch`, and before them. */
+  constructor(url: string, fetch: Fetch, connection: ConnectionState, onChange: (user: User | undefined) => void) {
+    this.#onChange = onChange;
     this.#url = url;
     this.#fetch = fetch;
     this.#connection = connection;
@@ -123,11 +125,6 @@ export class CookieSession implements Session {
     return this.#owner;
   }
 
-  /** Calls `listener` with the user's tag whenever the session has ended. */
-  onEnded(listener: (tag: string) => void): void {
-    this.#onEnded.push(listener);
-  }
-
   async #findOut(signal: AbortSignal): Promise<void> {
     for (let attempt = 0; this.#state === undefined; attempt++) {
       await this.user().catch((error: unknown) => {
@@ -171,10 +168,9 @@ export class CookieSession implements Session {
     const state = isOther ? new GrapevineError('SIGNED_OUT', 'Another user has signed in. Reload the page.') : found;
     if (before !== undefined && JSON.stringify(userIn(before)) === JSON.stringify(userIn(state))) return state;
     this.#state = state;
-    if (state instanceof GrapevineError && this.#owner !== undefined) {
-      for (const listener of this.#onEnded) listener(this.#owner);
-      this.#connection.fails(this, state);
-    } else this.#connection.works(this);
+    this.#onChange(userIn(state));
+    if (state instanceof GrapevineError && this.#owner !== undefined) this.#connection.fails(this, state);
+    else this.#connection.works(this);
     for (const listener of this.#listeners) listener(userIn(state));
     return state;
   }

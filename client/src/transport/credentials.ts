@@ -1,23 +1,57 @@
 import { GrapevineError } from '../client-error.ts';
+import { claimsOf, type TokenClaims } from './token-claims.ts';
 
 /**
  * A token, or a function that returns a new one. The function is called when the first token is needed, whenever the
- * server no longer accepts the last one, and once for a call that the last one does not permit.
+ * server no longer accepts the last one, and once for a call that the last one does not permit. All its
+ * tokens must be for the same user.
  */
 export type TokenSource = string | (() => string | Promise<string>);
 
 /** What tokens consist of. Browsers accept nothing else as the subprotocol of a WebSocket. */
 const tokenPattern = /^[\w.~+-]+$/;
 
-/** The token that a client sends, shared by all its calls. */
+/** The token that a client sends, shared by all its calls. A client belongs to the user of its first JWT. */
 export class Credentials {
   readonly #source: TokenSource;
+  readonly #listeners = new Set<() => void>();
   #token: string | undefined;
+  #issuer: unknown;
+  #subject: string | undefined;
+  /** Stands for what the client may do: empty after a refusal, and undefined before the first token. */
+  #grant: string | undefined;
+  /** A session's tag says nothing about its permissions, so its owner calls `setGrant`. */
+  readonly #isSession: boolean;
   /** The call of the application's function that has not returned. There is never a second one. */
   #loading: Promise<string> | undefined;
 
-  constructor(source: TokenSource) {
+  constructor(source: TokenSource, subject?: string, isSession = false) {
     this.#source = source;
+    this.#isSession = isSession;
+    this.#subject = subject;
+  }
+
+  /** The claim `sub` of the user to whom the client belongs. Undefined until it is known, and for API keys. */
+  get subject(): string | undefined {
+    return this.#subject;
+  }
+
+  /** Calls `listener` when the client may do other things than before. Returns a function that ends this. */
+  watch(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  }
+
+  /** Records what the client may do from now on, and tells the listeners if that has changed. */
+  setGrant(grant: string): void {
+    const before = this.#grant ?? grant;
+    this.#grant = grant;
+    if (grant !== before) for (const listener of [...this.#listeners]) listener();
+  }
+
+  /** Records that a call has failed for its credentials. The listeners are told when there are new ones. */
+  refused(): void {
+    this.#grant = '';
   }
 
   /** Whether there can be another token than the current one. */
@@ -36,7 +70,7 @@ export class Credentials {
   }
 
   /** Forgets a token that the server no longer accepts, unless another call has replaced it already. */
-  discard(refused: string): void {
+  discard(refused: string | undefined): void {
     if (this.#token === refused) this.#token = undefined;
   }
 
@@ -54,14 +88,33 @@ export class Credentials {
 
   #next(): Promise<string> {
     this.#loading ??= this.#load()
-      .then((token) => {
-        this.#token = token;
-        return token;
-      })
+      .then((token) => this.#accept(token))
       .finally(() => {
         this.#loading = undefined;
       });
     return this.#loading;
+  }
+
+  #accept(token: string): string {
+    const claims = claimsOf(token);
+    if (!this.#isOwners(claims)) {
+      // The first user has left, so the client stops using their token as well.
+      this.#token = undefined;
+      this.setGrant('');
+      throw new GrapevineError('UNAUTHENTICATED', 'The token is for another user, who needs a client of their own.');
+    }
+    this.#token = token;
+    if (!this.#isSession) this.setGrant(claims.grant);
+    return token;
+  }
+
+  /** The first token with a subject decides who the owner is. Tokens without one cannot be told apart. */
+  #isOwners({ subject, issuer }: TokenClaims): boolean {
+    if (subject === undefined) return true;
+    this.#subject ??= subject;
+    if (subject !== this.#subject) return false;
+    this.#issuer ??= issuer;
+    return issuer === this.#issuer;
   }
 
   async #load(): Promise<string> {
@@ -74,9 +127,7 @@ export class Credentials {
       throw new GrapevineError('CONNECTION_FAILED', `The function for new tokens failed: ${String(error)}`);
     }
     if (typeof token === 'string' && tokenPattern.test(token.trim())) return token.trim();
-    throw new GrapevineError(
-      'UNAUTHENTICATED',
-      token === undefined || token === '' ? 'There is no token.' : 'The token has invalid characters.',
-    );
+    if (this.#token === undefined) this.refused();
+    throw new GrapevineError('UNAUTHENTICATED', token ? 'The token has invalid characters.' : 'There is no token.');
   }
 }

@@ -1,5 +1,6 @@
 import { type ErrorCode, errorFrom, GrapevineError } from '../client-error.ts';
 import { briefMs, reasonOf } from './retry.ts';
+import { checkMs } from './waking.ts';
 
 /** Longest wait for one response, in milliseconds: above the gateway's own limit, so that its reason is seen. */
 export const defaultTimeoutMs = 35_000;
@@ -41,6 +42,8 @@ export interface RequestOptions {
   readonly isBrief?: boolean;
   /** Whether a response that has begun is received completely in spite of `signal`. */
   readonly finishesResponse?: boolean;
+  /** Until the response begins, this set has a function that makes the request time out at once. */
+  readonly unanswered?: Set<() => void> | undefined;
 }
 
 export type TransportFailure = 'no response' | 'timeout' | 'incomplete response' | 'no JSON' | 'no error code';
@@ -81,7 +84,7 @@ export function isTooLarge(error: unknown): error is GrapevineError {
 export async function sendJson(
   fetch: Fetch,
   { url, ...request }: JsonRequest,
-  { signal, timeoutMs = defaultTimeoutMs, isBrief, finishesResponse }: RequestOptions,
+  { signal, timeoutMs = defaultTimeoutMs, isBrief, finishesResponse, unanswered }: RequestOptions,
 ): Promise<unknown> {
   throwIfAborted(signal);
   const controller = new AbortController();
@@ -90,10 +93,16 @@ export async function sendJson(
   const uploadMs = Math.round((request.body?.length ?? 0) / uploadCharactersPerMs);
   let limitMs = isBrief ? Math.min(timeoutMs, briefMs + uploadMs) : timeoutMs;
   let timer = setTimeout(abort, limitMs);
+  const giveUp = (): void => {
+    limitMs = checkMs;
+    abort();
+  };
+  unanswered?.add(giveUp);
   let response: FetchResponse | undefined;
   let text: string;
   try {
     response = await fetch(url, { ...request, signal: controller.signal });
+    unanswered?.delete(giveUp);
     if (isBrief) {
       clearTimeout(timer);
       limitMs = timeoutMs;
@@ -113,6 +122,7 @@ export async function sendJson(
     if (response !== undefined) throw new TransportError('incomplete response', message, exchange);
     throw new TransportError('no response', withCorsHint(message, url), exchange);
   } finally {
+    unanswered?.delete(giveUp);
     clearTimeout(timer);
     signal?.removeEventListener('abort', abort);
   }

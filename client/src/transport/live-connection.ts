@@ -1,5 +1,6 @@
 import { errorFrom, GrapevineError } from '../client-error.ts';
 import { pingMs, type SilenceLimit } from './silence-limit.ts';
+import { checkMs } from './waking.ts';
 
 /** Receives what the server sends for one subscription. After `end` nothing more comes. */
 export interface Listener {
@@ -42,6 +43,10 @@ interface ServerMessage {
   readonly payload?: unknown;
 }
 
+export function lostError(): GrapevineError {
+  return new GrapevineError('CONNECTION_FAILED', 'The connection was lost.');
+}
+
 /** One WebSocket that carries up to 100 subscriptions in the protocol `graphql-transport-ws`. */
 export class LiveConnection {
   /** Resolves when the server has accepted the connection. Rejects with `CONNECTION_FAILED` if it is lost before. */
@@ -57,6 +62,8 @@ export class LiveConnection {
   #refuse: (error: GrapevineError) => void = () => undefined;
   #lastId = 0;
   #lingering: ReturnType<typeof setTimeout> | undefined;
+  /** Runs while `check` waits for a message. */
+  #checking: ReturnType<typeof setTimeout> | undefined;
   #isRetired = false;
   #isLost = false;
   /** Messages that could be sent at `#countedMs`: a token bucket. */
@@ -113,6 +120,16 @@ export class LiveConnection {
     this.#closeIfUnused();
   }
 
+  /** Closes it, after a call of `onDead`, unless the server responds to a ping within `checkMs`. */
+  check(onDead: () => void): void {
+    if (this.#isLost || this.#checking !== undefined) return;
+    this.#send({ type: 'ping' });
+    this.#checking = setTimeout(() => {
+      onDead();
+      this.close();
+    }, checkMs);
+  }
+
   close(): void {
     this.#socket.close(1000);
     this.#lose();
@@ -130,6 +147,7 @@ export class LiveConnection {
   #take(text: string, ready: () => void): void {
     const { type, id = '', payload } = JSON.parse(text) as ServerMessage;
     this.#openPings = 0;
+    this.#endCheck();
     if (type === 'connection_ack') ready();
     if (type === 'ping') this.#send({ type: 'pong' });
     if (type === 'next') {
@@ -168,13 +186,19 @@ export class LiveConnection {
     this.close();
   }
 
+  #endCheck(): void {
+    clearTimeout(this.#checking);
+    this.#checking = undefined;
+  }
+
   #lose(): void {
     if (this.#isLost) return;
     this.#isLost = true;
     clearInterval(this.#heartbeat);
+    this.#endCheck();
     clearTimeout(this.#lingering);
     globalThis.removeEventListener?.('pagehide', this.#leave);
-    const error = new GrapevineError('CONNECTION_FAILED', 'The connection was lost.');
+    const error = lostError();
     this.#refuse(error);
     const listeners = [...this.#listeners.values()];
     this.#listeners.clear();

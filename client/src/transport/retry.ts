@@ -26,11 +26,15 @@ export function pauseMs(attempt: number, error: unknown): number {
   return asked + longest * (0.5 + Math.random() / 2);
 }
 
-/** Resolves after `ms`, or when a browser is online again. Rejects with the reason of `signal` as soon as it is aborted. */
-export function pause(ms: number, signal?: AbortSignal): Promise<void> {
+/**
+ * Resolves after `ms`, or when a browser is online again. Rejects with the reason of `signal` as soon as it is aborted.
+ * Meanwhile, `pauses` has a function that makes it resolve at once.
+ */
+export function pause(ms: number, signal?: AbortSignal, pauses?: Set<() => void>): Promise<void> {
   return new Promise((resolve, reject) => {
     const end = (): void => {
       clearTimeout(timer);
+      pauses?.delete(end);
       signal?.removeEventListener('abort', end);
       // React Native and Node have no such events.
       globalThis.removeEventListener?.('online', end);
@@ -38,6 +42,7 @@ export function pause(ms: number, signal?: AbortSignal): Promise<void> {
       else resolve();
     };
     const timer = setTimeout(end, ms);
+    pauses?.add(end);
     signal?.addEventListener('abort', end);
     globalThis.addEventListener?.('online', end);
     if (signal?.aborted === true) end();

@@ -1,8 +1,7 @@
 import { GrapevineError } from '../client-error.ts';
-import { documents } from '../documents.ts';
 import { type Api, graphqlPath } from './api.ts';
-import { LiveConnection, type SocketConstructor } from './live-connection.ts';
-import { isBriefAttempt, pause, pauseMs, reasonOf, unlessAborted } from './retry.ts';
+import { LiveConnection, lostError, type SocketConstructor } from './live-connection.ts';
+import { isBriefAttempt, pauseMs, reasonOf, unlessAborted } from './retry.ts';
 import { SilenceLimit } from './silence-limit.ts';
 
 /** Results that may wait for their reader, and their characters: a slow reader needs little memory. */
@@ -11,6 +10,9 @@ const maxWaitingCharacters = 4 * 1024 * 1024;
 
 /** After this long, a connection counts as stable: when it is lost, the first retry comes soon again. In milliseconds. */
 const stableMs = 30_000;
+
+/** Reconnections in short succession that are no outage yet. Each makes the pause before the next one longer. */
+const quietReconnects = 2;
 
 /** A WebSocket class, or one that is still being loaded. */
 export type SocketSource = SocketConstructor | Promise<SocketConstructor>;
@@ -39,11 +41,23 @@ export class Streams {
   #reconnecting: Reconnection | undefined;
   #reconnects = 0;
   #connectedMs = 0;
+  /** Whether `check` has found the last connection dead. The connection for calls is then probably dead too. */
+  #wasDead = false;
 
   constructor(api: Api, socket: SocketSource | undefined = globalThis.WebSocket) {
     this.#api = api;
     this.#socket = socket;
-    api.session?.onEnded(() => this.switchToken(undefined));
+    api.credentials.watch(() => this.switchToken(undefined));
+  }
+
+  /** Replaces the connections that do not respond at once. */
+  check(): void {
+    this.#reconnects = 0;
+    for (const connection of this.#connections) {
+      connection.check(() => {
+        this.#wasDead = true;
+      });
+    }
   }
 
   /** Throws `TypeError` if streams cannot work on this platform. */
@@ -157,22 +171,29 @@ export class Streams {
       if (--reconnection.waiting === 0) {
         reconnection.stop.abort();
         this.#reconnecting = undefined;
+        this.#api.connection.remove(this);
       }
     }
   }
 
-  /** Throws what a retry cannot solve, and when `signal` is aborted. */
+  /**
+   * Throws what a retry cannot solve, and when `signal` is aborted. A connection that is replaced at the first attempt
+   * is not reported as an outage, because the gateway closes one whenever its token expires.
+   */
   async #reconnect(signal: AbortSignal): Promise<void> {
     if (Date.now() - this.#connectedMs > stableMs) this.#reconnects = 0;
-    let last: unknown;
+    let last: GrapevineError | undefined;
     for (let attempt = 0; ; attempt++) {
       try {
+        if (attempt > 0 || this.#reconnects > quietReconnects) this.#api.connection.fails(this, last ?? lostError());
         // Before any request: a page that is being left would otherwise not get into the back/forward cache.
-        await pause(pauseMs(this.#reconnects++, last), signal);
+        await this.#api.pause(pauseMs(this.#reconnects++, last), signal);
         // Browsers hide why a WebSocket was refused. This request gets the reason, and a new token if the last one has expired.
-        await this.#api.graphql(documents.ping, {}, { signal, retryForMs: 0, isBrief: isBriefAttempt(attempt) });
+        if (!this.#wasDead) await this.#api.ping({ signal, isBrief: isBriefAttempt(attempt) });
+        this.#wasDead = false;
         const connection = this.#connection(await this.#access(signal));
         await unlessAborted(connection.ready, signal).finally(() => signal.aborted && connection.retire());
+        this.#api.connection.works(this);
         return;
       } catch (error) {
         if (!(error instanceof GrapevineError) || !error.retryable) throw error;

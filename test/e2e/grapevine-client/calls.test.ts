@@ -143,8 +143,8 @@ test('after renewToken, calls and open subscriptions have the new permissions', 
 });
 
 test('a forbidden publish or subscription is tried with one more token', async () => {
-  const writeOnly = (await grapevineCommand('token', '--scope', 'messages:write:x', '--data-dir', cluster.dataDir))
-    .stdout;
+  const flags = ['--subject', 'ada', '--scope', 'messages:write:x', '--data-dir', cluster.dataDir];
+  const writeOnly = (await grapevineCommand('token', ...flags)).stdout;
   const { consistencyToken: since } = await grapevine.messages('rooms/c');
   await grapevine.publish('rooms/c', 'welcome');
   for (const call of [

@@ -1,0 +1,62 @@
+import { GrapevineError } from '../client-error.ts';
+import { pause } from '../transport/retry.ts';
+
+/** Milliseconds between two paced signals. One WebSocket carries that many, and three tabs stay within the limit. */
+const gapMs = 70;
+/** How long signals are paced after one was refused, in milliseconds. */
+const pacedMs = 10_000;
+/** Signals of one topic that wait for their turn. With more, a cursor would lag visibly. */
+const maxWaiting = 4;
+/** A signal is given up after so many refusals. Together they take longer than the second in which the server counts. */
+const maxRefusals = 20;
+
+interface Turn {
+  readonly topic: string;
+  readonly begin: (mayBeSent: boolean) => void;
+}
+
+/**
+ * Keeps the signals of a client within the server's limit. The client does not know that limit, so it sends signals at
+ * once until one is refused, and then for a while one after the other.
+ */
+export class SignalPace {
+  readonly #turns: Turn[] = [];
+  #pacedUntilMs = 0;
+  #isPacing = false;
+
+  /**
+   * Calls `send`, and again if it throws `RATE_LIMITED`: a refused signal has reached no reader. Throws that error if
+   * newer signals of the topic have displaced this one.
+   */
+  async run(topic: string, send: () => Promise<unknown>): Promise<void> {
+    for (let refusals = 0; refusals < maxRefusals; refusals++) {
+      if (Date.now() < this.#pacedUntilMs && !(await this.#turn(topic))) break;
+      try {
+        return void (await send());
+      } catch (error) {
+        if ((error as GrapevineError).code !== 'RATE_LIMITED') throw error;
+        this.#pacedUntilMs = Date.now() + pacedMs;
+      }
+    }
+    throw new GrapevineError('RATE_LIMITED', 'Signals come faster than the server takes them.', 1);
+  }
+
+  #turn(topic: string): Promise<boolean> {
+    return new Promise((begin) => {
+      const turns = this.#turns;
+      const [oldest, ...others] = turns.filter((turn) => turn.topic === topic);
+      if (oldest && others.length + 1 >= maxWaiting) turns.splice(turns.indexOf(oldest), 1)[0]?.begin(false);
+      turns.push({ topic, begin });
+      if (!this.#isPacing) void this.#pace();
+    });
+  }
+
+  async #pace(): Promise<void> {
+    this.#isPacing = true;
+    while (this.#turns.length > 0) {
+      await pause(gapMs);
+      this.#turns.shift()?.begin(true);
+    }
+    this.#isPacing = false;
+  }
+}

@@ -1,0 +1,114 @@
+/** A client belongs to one user, and says when that user's permissions have changed. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { memoryStorage } from '../publishing/memory-storage.fixture.ts';
+import { jwt, startGateway } from './gateway.fixture.ts';
+
+const noBackend = () => Promise.reject(new Error('offline'));
+const bodiesIn = async (outbox) => (await outbox.waiting()).map(({ body }) => body);
+
+for (const [what, other] of [
+  ['subject', jwt('bob')],
+  ['issuer', jwt('ada', { iss: 'elsewhere' })],
+]) {
+  test(`what waits for a new token is not sent with that of another ${what}, but when its user is back`, async (t) => {
+    const { gateway, clientWith, pass } = startGateway(t);
+    let token = jwt('ada');
+    const client = clientWith({ token: () => token });
+    await client.messages('room');
+    gateway.isReachable = false;
+    const call = assert.rejects(client.publish('room', 'in a call'), {
+      code: 'UNAUTHENTICATED',
+      message: /another user/,
+    });
+    await client.outbox({ storage: memoryStorage() }).publish('room', 'in the outbox');
+    gateway.expired.add(token);
+    token = other;
+    gateway.isReachable = true;
+    await pass(30);
+    await call;
+    assert.deepEqual([gateway.stored, client.reported.at(-1)], [[], 'UNAUTHENTICATED']);
+    token = jwt('ada');
+    await pass(15);
+    assert.deepEqual([gateway.stored, client.reported.at(-1)], [['ada: in the outbox'], 'online']);
+  });
+}
+
+test('after renewToken has found another user, the first one reads and writes nothing', async (t) => {
+  const { gateway, clientWith, pass } = startGateway(t);
+  let token = jwt('ada');
+  const client = clientWith({ token: () => token });
+  const ended = assert.rejects(client.subscribe('private').next(), { code: 'UNAUTHENTICATED' });
+  await pass(1);
+  token = jwt('bob');
+  await assert.rejects(client.renewToken(), { code: 'UNAUTHENTICATED' });
+  await ended;
+  await assert.rejects(client.publish('room', 'typed by Bob'), { code: 'UNAUTHENTICATED' });
+  assert.deepEqual([gateway.stored, gateway.sockets.map(({ readyState }) => readyState)], [[], [3]]);
+});
+
+test('users who share a device and the name of an outbox neither see nor send the messages of the other', async (t) => {
+  const { gateway, clientWith, pass } = startGateway(t);
+  const storage = memoryStorage();
+  const visit = async (options, text) => {
+    const client = clientWith(options);
+    const outbox = client.outbox({ storage });
+    if (text) await outbox.publish('room', text);
+    const waiting = await bodiesIn(outbox);
+    await pass(1);
+    client.close();
+    return waiting;
+  };
+  gateway.isReachable = false;
+  await visit({ token: async () => jwt('åda/1') }, 'with a token');
+  await visit({ token: noBackend, subject: 'åda/1' }, 'before a token');
+  assert.deepEqual(await visit({ token: jwt('bob') }, 'by Bob'), ['by Bob']);
+  assert.deepEqual(await visit({ token: noBackend, subject: 'åda/1' }), ['with a token', 'before a token']);
+  gateway.isReachable = true;
+  await visit({ token: () => jwt('bob'), subject: 'åda/1' });
+  assert.deepEqual(gateway.stored, []);
+  await visit({ token: () => jwt('bob') });
+  assert.deepEqual(gateway.stored, ['bob: by Bob']);
+  await visit({ token: () => jwt('åda/1') });
+  assert.deepEqual(gateway.stored, ['bob: by Bob', 'åda/1: with a token', 'åda/1: before a token']);
+});
+
+test('an outbox stores a message although the function for tokens does not return, and sends it later', async (t) => {
+  const { gateway, clientWith, pass } = startGateway(t);
+  const token = Promise.withResolvers();
+  const outbox = clientWith({ token: () => token.promise }).outbox({ storage: memoryStorage() });
+  await Promise.all([outbox.publish('room', 'early'), pass(2)]);
+  token.resolve(jwt('ada'));
+  await pass(1);
+  assert.deepEqual(gateway.stored, ['ada: early']);
+});
+
+test('watchToken reports other permissions, a sign-in and another user, but no plain renewal', async (t) => {
+  const { gateway, clientWith } = startGateway(t);
+  let token = null;
+  const client = clientWith({ token: () => token });
+  let changes = 0;
+  client.watchToken(() => changes++);
+  const changesAfter = async (next) => {
+    [token, changes] = [next, 0];
+    await client.renewToken().catch(() => undefined);
+    return changes;
+  };
+  await assert.rejects(client.messages('room'), { message: 'There is no token.' });
+  assert.equal(await changesAfter(jwt('ada', { exp: 1 })), 1);
+  assert.equal(await changesAfter(jwt('ada', { exp: 2 })), 0);
+  assert.equal(await changesAfter(jwt('ada', { rooms: ['new'] })), 1);
+  gateway.expired.add(token);
+  await assert.rejects(client.messages('room'), { code: 'UNAUTHENTICATED' });
+  assert.equal(await changesAfter(jwt('ada', { rooms: ['new'] })), 1);
+  assert.equal(await changesAfter(jwt('bob')), 1);
+  assert.equal(await changesAfter(jwt('bob')), 0);
+});
+
+test('without a storage, an outbox is empty and says why it takes nothing', async (t) => {
+  const outbox = startGateway(t)
+    .clientWith({ token: jwt('ada') })
+    .outbox();
+  assert.equal(await outbox.size(), 0);
+  await assert.rejects(outbox.publish('room', 'Hello'), { name: 'TypeError', message: /Pass a storage/ });
+});
