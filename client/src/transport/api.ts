@@ -137,7 +137,9 @@ export class Api {
       );
     if (await timesOut()) {
       for (const giveUp of this.#unanswered) giveUp();
-      await Promise.all(Array.from({ length: pooledConnections - 1 }, timesOut));
+      await Promise.all([pause(checkMs), ...Array.from({ length: pooledConnections }, timesOut)]);
+      // A retry may have got one of the dead connections before these requests did.
+      for (const giveUp of this.#unanswered) giveUp();
     }
     this.#isChecking = false;
   }

@@ -82,3 +82,19 @@ test('the end of an outage is reported although no subscription is left to retry
   await pass(60);
   assert.deepEqual([client.reported, gateway.requests], [['CONNECTION_FAILED', 'online'], requests]);
 });
+
+test('a page checks its connections when it is shown, but not when it is hidden, nor after close', async (t) => {
+  const document = Object.assign(new EventTarget(), { hidden: false });
+  Object.assign(globalThis, { document });
+  t.after(() => Reflect.deleteProperty(globalThis, 'document'));
+  const { gateway, client, pass } = await startReading(t);
+  const requestsWhen = async (hidden) => {
+    const { requests } = gateway;
+    Object.assign(document, { hidden }).dispatchEvent(new Event('visibilitychange'));
+    await pass(1);
+    return gateway.requests - requests;
+  };
+  assert.deepEqual([await requestsWhen(true), await requestsWhen(false)], [0, 1]);
+  client.close();
+  assert.equal(await requestsWhen(false), 0);
+});
