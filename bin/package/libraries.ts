@@ -24,9 +24,13 @@ export async function buildLibraries(dist: string): Promise<string[]> {
     const entries = { [name]: join(root, entry) };
     bundled.push(...(await bundle({ entries, dir: dist, platform, shared: '[name]-[hash].js', maps: 'sources' })));
   }
+  writeDeclarations(dist);
+  return bundled;
+}
+
+export function writeDeclarations(dist: string): void {
   const tsc = join(root, 'node_modules/typescript/bin/tsc');
   const settings = ['--project', join(import.meta.dirname, 'types.json'), '--outDir', join(dist, 'types')];
   const { status } = spawnSync(process.execPath, [tsc, ...settings], { stdio: 'inherit' });
   if (status !== 0) throw new Error('The type declarations cannot be made.');
-  return bundled;
 }

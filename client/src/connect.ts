@@ -10,7 +10,8 @@
 
 // biome-ignore-all assist/source/organizeImports: bundles keep this order, and compress 200 bytes better with it.
 import { requiring } from './reading/consistency.ts';
-import type { JobStatus } from './queues/job-status.ts';
+import type { BodyFor, BodyOf, IfDeclared, JobPartOf } from './declared-types.ts';
+import type { JobStatus, NarrowedJobStatus } from './queues/job-status.ts';
 import { draftOf, isBlob, type Message, type PublishOptions, readDraft, type UnsentMessage } from './message.ts';
 import { type AddOptions, type GroupReport, type GroupSettings, Queue, type WorkOptions } from './queues/queue.ts';
 import { Api, type ApiOptions, type CallOptions } from './transport/api.ts';
@@ -28,7 +29,7 @@ import { readProof } from './reading/proofs.ts';
 import { type CountOptions, type MessageCount, readCount } from './reading/counts.ts';
 import { documents } from './documents.ts';
 import { Audit, type AuditNode, type LogHead } from './audit.ts';
-import { type Page, type PageFilter, type PageOptions, readPage } from './reading/pages.ts';
+import { type FromOneEnd, type Page, type PageFilter, type PageOptions, readPage } from './reading/pages.ts';
 import type { Session, SignInOptions, SignOutOptions } from './transport/cookie-session.ts';
 import { type Copies, type PublishAllOptions, type Published, publishDrafts } from './publishing/publishing.ts';
 import type { Job } from './queues/job.ts';
@@ -57,6 +58,7 @@ import { type SocketSource, Streams } from './transport/streams.ts';
 
 // biome-ignore lint/performance/noBarrelFile: this file is the package's entry, and users need the class to tell errors apart.
 export { type ErrorCode, GrapevineError } from './client-error.ts';
+export type { BodyFor, BodyOf, JobPartOf, QueueTypes, TopicTypes } from './declared-types.ts';
 export type { MessageFilter } from './message-filter.ts';
 export type { OutboxStorage } from './publishing/outbox-storage.ts';
 export type { DeadLetter, DeadLetterPage } from './queues/dead-letters.ts';
@@ -84,6 +86,7 @@ export type {
   Member,
   Message,
   MessageCount,
+  NarrowedJobStatus,
   Outbox,
   OutboxChange,
   OutboxOptions,
@@ -123,10 +126,16 @@ export interface PublishCallOptions extends PublishOptions, Copies {
 }
 
 /** A message for `publishAll`. */
-export interface Publication extends PublishOptions {
-  readonly topic: string;
-  readonly body: unknown;
+export interface Publication<Name extends string = string> extends PublishOptions {
+  readonly topic: Name;
+  readonly body: BodyFor<Name>;
 }
+
+/** The messages for `publishAll`, each with the body that is declared for its topic. */
+type Publications<Names extends readonly string[]> = IfDeclared<
+  { readonly [Index in keyof Names]: Publication<Names[Index]> },
+  readonly Publication[]
+>;
 
 /** What became of a message of `publishAll`: it was stored with this id, or refused for good. */
 export type PublishResult =
@@ -181,7 +190,11 @@ export class Grapevine {
    * Publishes text, bytes (`Uint8Array` or `Blob`), or another value as JSON. Retries safely: the message is stored once. Calls that are made at the same time share requests, and
    * each has its own result.
    */
-  async publish(topic: string, body: unknown, options: PublishCallOptions = {}): Promise<Published> {
+  async publish<Name extends string>(
+    topic: Name,
+    body: BodyFor<Name>,
+    options: PublishCallOptions = {},
+  ): Promise<Published> {
     const { acks, requireAcks, signal, ...rest } = options;
     const draft = isBlob(body) ? await readDraft(topic, body, rest) : draftOf(topic, body, rest);
     return this.#publisher.publish(draft, { acks, requireAcks }, signal);
@@ -191,8 +204,8 @@ export class Grapevine {
    * Publishes up to 100 messages in one request. They keep their order. One that is refused does not affect the others: its result has the error.
    * Only `QUEUE_FULL` also applies to the later ones of its topic. Retries safely.
    */
-  async publishAll(
-    messages: readonly Publication[],
+  async publishAll<const Names extends readonly string[]>(
+    messages: Publications<Names>,
     { signal, ...rest }: PublishAllOptions & Pick<PublishCallOptions, 'signal'> = {},
   ): Promise<readonly PublishResult[]> {
     warnOfUnknown(rest, 'acks', 'requireAcks', 'inOrder', 'atomic');
@@ -210,9 +223,12 @@ export class Grapevine {
    * Messages of a topic that are published after `ready`, or by this client after this call, each exactly once. Reconnects by itself and continues
    * at any node. Ends with the loop, or with `signal`. Also takes a pattern or a list: `subscribe('rooms/*', { filter: { author: 'ada' } })`.
    */
-  subscribe<Body = unknown>(topics: Topics, options: SubscribeOptions = {}): Subscription<LiveMessage<Body>> {
+  subscribe<Body = unknown, const Name extends Topics = Topics>(
+    topics: Name,
+    options: SubscribeOptions = {},
+  ): Subscription<LiveMessage<BodyOf<Name, Body>>> {
     warnOfUnknown(options, 'since', 'signal', 'filter', 'newestPerKey', 'failIfExpired');
-    return this.#subscriptions.messages<Body>(topics, options);
+    return this.#subscriptions.messages(topics, options);
   }
 
   /**
@@ -225,10 +241,14 @@ export class Grapevine {
   }
 
   /** A page of a topic. It includes everything that this client published before. With `filter: { key }`, it is the history of that key. */
-  async messages<Body = unknown>(topic: string, { signal, ...selection }: PageOptions = {}): Promise<Page<Body>> {
+  async messages<Body = unknown, Name extends string = string, Options = PageOptions>(
+    topic: Name,
+    options?: FromOneEnd<Options>,
+  ): Promise<Page<BodyOf<Name, Body>>> {
+    const { signal, ...selection }: PageOptions = options ?? {};
     warnOfUnknown(selection, 'first', 'after', 'last', 'before', 'filter', 'newestPerKey');
     return this.#reads.read(
-      (consistencyToken, call) => readPage<Body>(this.#api, { ...selection, topic, consistencyToken }, call),
+      (consistencyToken, call) => readPage(this.#api, { ...selection, topic, consistencyToken }, call),
       this.#call(signal),
     );
   }
@@ -271,9 +291,13 @@ export class Grapevine {
    * The state of a topic: the newest message of each key. Reads all of it, 100 messages at a time. `changes` of the result keeps it up to
    * date.
    */
-  async state<Body = unknown>(topic: string, options: Pick<PageOptions, 'signal'> = {}): Promise<TopicState<Body>> {
+  async state<Body = unknown, Name extends string = string>(
+    topic: Name,
+    options: Pick<PageOptions, 'signal'> = {},
+  ): Promise<TopicState<BodyOf<Name, Body>>> {
     warnOfUnknown(options, 'signal');
-    const read = (signal: AbortSignal | undefined) => readState((page) => this.messages<Body>(topic, page), signal);
+    const read = (signal: AbortSignal | undefined) =>
+      readState((page) => this.messages<Body, Name>(topic, page), signal);
     return new TopicState(topic, this.#subscriptions, await read(options.signal), read);
   }
 
@@ -337,7 +361,9 @@ export class Grapevine {
    * The work queue of a group. Each message goes to one of its workers. A group that was not defined reads the topic with its own name, so publish
    * to `invoices` and work on `queue('invoices')`.
    */
-  queue(group: string): Queue {
+  queue<Group extends string>(
+    group: Group,
+  ): Queue<JobPartOf<Group, 'body'>, JobPartOf<Group, 'result'>, JobPartOf<Group, 'progress'>> {
     const parts = { api: this.#api, watcher: this.#jobs, publish: this.publish.bind(this) };
     return new Queue(parts, group, this.#closing.signal);
   }

@@ -1,4 +1,5 @@
 import { errorFrom, GrapevineError } from '../client-error.ts';
+import type { BodyFor } from '../declared-types.ts';
 import { type Draft, type PublishOptions, readDraft, type UnsentMessage, unsentFrom } from '../message.ts';
 import type { Subscriptions } from '../reading/subscriptions.ts';
 import type { Api } from '../transport/api.ts';
@@ -86,7 +87,7 @@ export class Outbox {
   }
 
   /** Resolves once the message is stored on this device. It is sent in the background. */
-  async publish(topic: string, body: unknown, options: PublishOptions = {}): Promise<void> {
+  async publish<Name extends string>(topic: Name, body: BodyFor<Name>, options: PublishOptions = {}): Promise<void> {
     // Reading a `Blob` or writing to the storage takes time, in which a later message must not be sent.
     const earlier = this.#storing;
     const storing = Promise.all([readDraft(topic, body, options), earlier]).then(([draft]) => this.#store(draft));

@@ -3,7 +3,7 @@ import { documents } from '../documents.ts';
 import type { Api } from '../transport/api.ts';
 import { retryForMs } from '../transport/retry.ts';
 import { warnOfUnknown } from '../unknown-options.ts';
-import { JobFailed, type JobStatus, type JobStatusData, statusFrom } from './job-status.ts';
+import { JobFailed, type JobStatus, type JobStatusData, type NarrowedJobStatus, statusFrom } from './job-status.ts';
 import type { JobWatcher } from './job-watcher.ts';
 
 export interface JobParts {
@@ -37,7 +37,7 @@ export class JobHandle<Result = unknown, Progress = unknown> {
   }
 
   /** Throws `NOT_FOUND` if the group has no such job that this client may see, and `NO_GROUP` if it was removed. */
-  async status({ signal }: JobWaitOptions = {}): Promise<JobStatus<Result, Progress>> {
+  async status({ signal }: JobWaitOptions = {}): Promise<NarrowedJobStatus<Result, Progress>> {
     type Data = { readonly job: JobStatusData };
     const { group, id } = this;
     const { job } = await this.#parts.api.graphql<Data>(documents.job, { group, id }, { signal, retryForMs });
@@ -45,7 +45,7 @@ export class JobHandle<Result = unknown, Progress = unknown> {
   }
 
   /** Yields the status and its changes, and ends after the final one. It can leave out a status that lasts only briefly. Throws like `status`. */
-  async *updates(options: JobWaitOptions = {}): AsyncGenerator<JobStatus<Result, Progress>, void> {
+  async *updates(options: JobWaitOptions = {}): AsyncGenerator<NarrowedJobStatus<Result, Progress>, void> {
     warnOfUnknown(options, 'signal');
     let unknownSinceMs: number | undefined;
     let last = '';
@@ -91,7 +91,7 @@ export class JobHandle<Result = unknown, Progress = unknown> {
     return cancelJob.state === 'cancelled';
   }
 
-  #known(data: JobStatusData): JobStatus<Result, Progress> {
+  #known(data: JobStatusData): NarrowedJobStatus<Result, Progress> {
     if (data.state === 'unknown') throw this.#notFound(data.reason);
     return statusFrom(data.state, data);
   }

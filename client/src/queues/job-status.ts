@@ -16,6 +16,10 @@ export interface JobStatus<Result = unknown, Progress = unknown> {
   readonly result: Result | undefined;
 }
 
+/** A `JobStatus` whose `result` has the type `Result` after a check for `state === 'done'`. */
+export type NarrowedJobStatus<Result = unknown, Progress = unknown> = JobStatus<Result, Progress> &
+  ({ readonly state: 'done'; readonly result: Result } | { readonly state: Exclude<JobStatus['state'], 'done'> });
+
 /** A status as the web API sends it. `unknown`: there is no such job that this client may see. */
 export interface JobStatusData {
   readonly id: string;
@@ -35,7 +39,7 @@ export function hasEnded({ state }: Pick<JobStatusData, 'state'>): boolean {
 export function statusFrom<Result, Progress>(
   state: JobStatus['state'],
   { attempts, why, until, reason, progress, result }: JobStatusData,
-): JobStatus<Result, Progress> {
+): NarrowedJobStatus<Result, Progress> {
   return {
     state,
     attempts,

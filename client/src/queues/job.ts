@@ -4,7 +4,7 @@ import type { Message } from '../message.ts';
 const maxDelayMs = 86_400_000;
 
 /** A message that only this worker has. */
-export interface Job<Body = unknown> extends Message<Body> {
+export interface Job<Body = unknown, Progress = unknown> extends Message<Body> {
   /** The body as it was published. */
   readonly text: string;
   /** The number of this attempt, from 1. */
@@ -26,7 +26,7 @@ export interface Job<Body = unknown> extends Message<Body> {
    * cheap, because only the latest value is sent. It is not stored, and a failure to send it is ignored. Awaiting it
    * lets the worker extend leases and notice cancellations.
    */
-  readonly progress: (value: unknown) => Promise<void>;
+  progress(value: Progress): Promise<void>;
 }
 
 /** Throw it in a job that no further attempt can complete. The message moves to the dead-letter topic, `GROUP.dead`. */

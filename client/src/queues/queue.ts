@@ -1,3 +1,4 @@
+import type { Received } from '../declared-types.ts';
 import type { PublishOptions } from '../message.ts';
 import type { MessageFilter } from '../message-filter.ts';
 import type { Copies, Published } from '../publishing/publishing.ts';
@@ -104,8 +105,8 @@ const callForMs = 30_000;
 /** Nodes extend no lease beyond this time, in milliseconds. */
 const maxJobMs = 43_200_000;
 
-/** The work queue of a group. */
-export class Queue {
+/** The work queue of a group. Its types are those that `QueueTypes` declares for the group. */
+export class Queue<JobBody = unknown, JobResult = unknown, JobProgress = unknown> {
   readonly #parts: QueueParts;
   readonly #api: Api;
   readonly #group: string;
@@ -119,8 +120,8 @@ export class Queue {
   }
 
   /** Publishes a job that keeps its result. It needs only a scope to publish, and retries and throws like `publish`. */
-  async add<Result = unknown, Progress = unknown>(
-    body: unknown,
+  async add<Result extends JobResult = JobResult, Progress extends JobProgress = JobProgress>(
+    body: JobBody,
     { topic = this.#group, ...options }: AddOptions = {},
   ): Promise<JobHandle<Result, Progress>> {
     if ((options as PublishOptions).cron !== undefined) {
@@ -132,7 +133,9 @@ export class Queue {
   }
 
   /** Returns the job with the id of a message, without a request. */
-  job<Result = unknown, Progress = unknown>(id: string): JobHandle<Result, Progress> {
+  job<Result extends JobResult = JobResult, Progress extends JobProgress = JobProgress>(
+    id: string,
+  ): JobHandle<Result, Progress> {
     return new JobHandle(this.#parts, this.#group, id, false);
   }
 
@@ -176,7 +179,9 @@ export class Queue {
   }
 
   /** Publishes one dead letter once more, and returns the new job. Throws `NOT_FOUND` if it was redriven or discarded before. */
-  async redrive<Result = unknown, Progress = unknown>(letterId: string): Promise<JobHandle<Result, Progress>> {
+  async redrive<Result extends JobResult = JobResult, Progress extends JobProgress = JobProgress>(
+    letterId: string,
+  ): Promise<JobHandle<Result, Progress>> {
     const { id } = (await this.#call('RedriveDeadLetter', { id: letterId })) as { readonly id: string };
     return this.job(id);
   }
@@ -208,7 +213,10 @@ export class Queue {
    * up. A job may take hours, and is never delivered again once it is settled, but can be repeated if this process dies. Returns after
    * `signal` or `close()`; throws `GrapevineError` for errors that retries cannot solve, such as `FORBIDDEN`.
    */
-  async work<Body = unknown>(handle: (job: Job<Body>) => unknown, options: WorkOptions = {}): Promise<void> {
+  async work<Body extends Received<JobBody> = Received<JobBody>>(
+    handle: (job: Job<Body, JobProgress>) => JobResult | PromiseLike<JobResult>,
+    options: WorkOptions = {},
+  ): Promise<void> {
     warnOfUnknown(options, 'concurrency', 'signal', 'onLeaseLost', 'onError', 'timeoutMs');
     const {
       concurrency = 1,

@@ -16,16 +16,26 @@ export interface PageFilter extends MessageFilter {
 
 export interface PageOptions {
   /** The oldest messages, or the first ones after `after`. At most 100. */
-  readonly first?: number;
-  readonly after?: string;
+  readonly first?: number | undefined;
+  readonly after?: string | undefined;
   /** The newest messages, or the last ones before `before`. At most 100. */
-  readonly last?: number;
-  readonly before?: string;
+  readonly last?: number | undefined;
+  readonly before?: string | undefined;
   /** Only the newest message of each key, without keys that ended. */
-  readonly newestPerKey?: boolean;
-  readonly filter?: PageFilter;
-  readonly signal?: AbortSignal;
+  readonly newestPerKey?: boolean | undefined;
+  readonly filter?: PageFilter | undefined;
+  readonly signal?: AbortSignal | undefined;
 }
+
+/**
+ * `PageOptions`, but `{ first: 10, last: 10 }` does not compile. Options that may have either one do. The first branch
+ * only lets TypeScript infer `Options`.
+ */
+export type FromOneEnd<Options> = [Options] extends [never]
+  ? Options
+  : [Options] extends [{ readonly first: number; readonly last: number }]
+    ? Omit<PageOptions, 'last'>
+    : PageOptions;
 
 /** Messages of a topic, oldest first. */
 export interface Page<Body = unknown> {
