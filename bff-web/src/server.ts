@@ -16,6 +16,7 @@ import { serveGraphQL } from './http/graphql-endpoint.ts';
 import type { OpenStreams } from './http/http-results.ts';
 import { PersistedOperations } from './limits/persisted-operations.ts';
 import { WebMetrics } from './metrics.ts';
+import { OldestMessages } from './subscriptions/oldest-messages.ts';
 import { WebSockets } from './subscriptions/web-sockets.ts';
 
 export interface WebServerOptions
@@ -49,7 +50,8 @@ export async function startWebServer(options: WebServerOptions, name: string): P
   };
   const persisted = new PersistedOperations({ file: config.persistedOperationsFile, only: config.persistedOnly });
   const streams: OpenStreams = new Set();
-  const yoga = createGraphQLServer({ ...options, persisted, streams, metrics, reportFor });
+  const oldestMessages = new OldestMessages(options, name);
+  const yoga = createGraphQLServer({ ...options, oldestMessages, persisted, streams, metrics, reportFor });
   const closing = new AbortController();
   const server = createBffServer(webRouter(options, yoga, closing.signal), logger, options.tls);
   const sockets = new WebSockets({ ...config, yoga, persisted, shares: options.shares, reportFor, verifier, clock });

@@ -51,7 +51,8 @@ import type { Member } from './presence/member-list.ts';
 import { readSignals, type Signal, sendSignal } from './presence/signals.ts';
 import type { JobHandle, JobWaitOptions } from './queues/job-handle.ts';
 import { Outbox, type OutboxChange, type OutboxOptions, type RefusedMessage } from './publishing/outbox.ts';
-import { readState, TopicState } from './reading/topic-state.ts';
+import { readState, type StateOptions, type StateSnapshot, type StateSource, TopicState } from './reading/topic-state.ts';
+import { type MessageCopies, followExpirations } from './reading/expirations.ts';
 import { Presence, type PresenceChange, type PresenceOptions } from './presence/presence.ts';
 import { warnOfUnknown } from './unknown-options.ts';
 import { type SocketSource, Streams } from './transport/streams.ts';
@@ -85,6 +86,7 @@ export type {
   LogHead,
   Member,
   Message,
+  MessageCopies,
   MessageCount,
   NarrowedJobStatus,
   Outbox,
@@ -108,6 +110,8 @@ export type {
   Signal,
   SignInOptions,
   SignOutOptions,
+  StateOptions,
+  StateSnapshot,
   SubscribeOptions,
   Subscription,
   TopicState,
@@ -143,6 +147,11 @@ export type PublishResult =
   | { readonly id?: undefined; readonly error: GrapevineError };
 
 export interface EraseOptions {
+  /**
+   * Also erases all other messages with the same key. With `messages:post`, it throws `FORBIDDEN` and erases nothing if
+   * another author has written one of them. Servers before 0.4.0 refuse it.
+   */
+  readonly allVersions?: boolean;
   /** Nodes that must have the erasure on disk before the call returns; 1 when absent. */
   readonly acks?: number;
   /** Ends the call. The message may have been erased. */
@@ -240,6 +249,20 @@ export class Grapevine {
     return this.#subscriptions.erasures(topics, options);
   }
 
+  /**
+   * The ids of your copies of a topic's messages that retention has removed, until `signal` is aborted. Pass the token
+   * of copies that another client has read as `since`. Ends at once with servers before 0.4.0.
+   */
+  expirations(
+    topic: string,
+    copies: MessageCopies,
+    { since, signal }: Pick<SubscribeOptions, 'since' | 'signal'> = {},
+  ): AsyncGenerator<readonly string[], void> {
+    if (since !== undefined) this.#api.coverage.add(since);
+    const read = (page: PageOptions) => this.messages(topic, page);
+    return followExpirations(this.#transports, topic, read, copies, endedBy(this.#closing.signal, signal));
+  }
+
   /** A page of a topic. It includes everything that this client published before. With `filter: { key }`, it is the history of that key. */
   async messages<Body = unknown, Name extends string = string, Options = PageOptions>(
     topic: Name,
@@ -275,12 +298,13 @@ export class Grapevine {
    * With `messages:post`, the earlier versions of its key are erased too. Retries safely. Throws `NOT_FOUND` if there is none that this client may erase.
    */
   async erase(id: string, options: EraseOptions = {}): Promise<{ readonly heldBy: number }> {
-    warnOfUnknown(options, 'acks', 'signal');
-    const { acks, signal } = options;
+    warnOfUnknown(options, 'allVersions', 'acks', 'signal');
+    const { allVersions, acks, signal } = options;
+    const document = allVersions ? documents.eraseVersions : documents.erase;
     type Data = { readonly eraseMessage: { readonly heldBy: number; readonly consistencyToken: string } };
     // With the token, the node has all earlier versions that this client knows.
     const { eraseMessage } = await this.#reads.read(
-      (required, call) => this.#api.graphql<Data>(documents.erase, { id, acks }, call, requiring(required)),
+      (required, call) => this.#api.graphql<Data>(document, { id, acks }, call, requiring(required)),
       this.#call(signal),
     );
     this.#api.coverage.add(eraseMessage.consistencyToken);
@@ -293,12 +317,17 @@ export class Grapevine {
    */
   async state<Body = unknown, Name extends string = string>(
     topic: Name,
-    options: Pick<PageOptions, 'signal'> = {},
+    options: StateOptions<BodyOf<Name, Body>> = {},
   ): Promise<TopicState<BodyOf<Name, Body>>> {
-    warnOfUnknown(options, 'signal');
-    const read = (signal: AbortSignal | undefined) =>
-      readState((page) => this.messages<Body, Name>(topic, page), signal);
-    return new TopicState(topic, this.#subscriptions, await read(options.signal), read);
+    warnOfUnknown(options, 'snapshot', 'signal');
+    const source: StateSource<BodyOf<Name, Body>> = {
+      page: (page) => this.messages<Body, Name>(topic, page),
+      messages: (from) => this.subscribe<Body, Name>(topic, from),
+      erasures: (from) => this.erasures(topic, from),
+      expirations: (copies, from) => this.expirations(topic, copies, from),
+      closing: this.#closing.signal,
+    };
+    return new TopicState(source, options.snapshot ?? (await readState(source.page, options.signal)));
   }
 
   /** The names of all topics that this client may read. */

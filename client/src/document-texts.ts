@@ -31,6 +31,8 @@ export const revoke = `mutation ($subject: String, $token: String, $tokenId: Str
 export const revocations = `query ($id: String) { revocations(id: $id) { items { ${revocationFields} } total } }`;
 export const erase =
   'mutation ($id: ID!, $acks: Int) { eraseMessage(id: $id, acks: $acks) { heldBy consistencyToken } }';
+export const eraseVersions =
+  'mutation ($id: ID!, $acks: Int) { eraseMessage(id: $id, acks: $acks, allVersions: true) { heldBy consistencyToken } }';
 
 /** The position at which a subscription to new messages starts. */
 export const present = `query ($topic: String!, $consistencyToken: String) {
@@ -53,6 +55,7 @@ export const messageErased = `subscription ($topic: String!, $since: String) {
   event: messageErased(topic: $topic, since: $since) { id consistencyToken } }`;
 export const selectedMessageErased = `subscription ($topics: [String!], $since: String) {
   event: messageErased(topics: $topics, since: $since) { id consistencyToken } }`;
+export const oldestMessage = 'subscription ($topic: String!) { event: oldestMessage(topic: $topic) { id createdAt } }';
 
 export const cancelJob =
   'mutation CancelJob($group: String!, $id: ID!) { cancelJob(group: $group, id: $id) { state } }';

@@ -72,6 +72,10 @@ const optionNames = Object.keys({
   priority: true,
 } satisfies Record<keyof PublishOptions, true>);
 
+export function isJsonType(contentType: string): boolean {
+  return jsonTypes.test(contentType);
+}
+
 /** Like `draftOf`, also for a `Blob`, which takes a moment to read. */
 export async function readDraft(topic: string, body: unknown, options: PublishOptions): Promise<Draft> {
   if (!isBlob(body)) return draftOf(topic, body, options);

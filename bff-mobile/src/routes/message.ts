@@ -1,3 +1,6 @@
+import { allVersionsText } from '@grapevine/shared/contracts/node-api.ts';
+import { expected } from '@grapevine/shared/contracts/expected.ts';
+import { z } from 'zod';
 import { encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
 import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
 import { hashSchema } from '@grapevine/shared/contracts/identifiers.ts';
@@ -18,6 +21,10 @@ const idParameter: Parameter = {
   schema: hashSchema,
   description: 'The id of the message, which is the hash of its content.',
 };
+
+const eraseQuerySchema = writeQuerySchema.extend({
+  allVersions: z.enum(['true', 'false'], expected('true or false')).optional().describe(allVersionsText),
+});
 
 export const messageEndpoints = [
   endpoint({
@@ -49,7 +56,7 @@ export const messageEndpoints = [
       'Erases the body, headers and other texts of the message on all nodes, also on those that are away now. Its id, position and proof remain; reading it then returns 410. A repeated request has the same result. With `messages:post`, callers erase their own messages, together with the earlier ones of the same key.',
     scope: operations.erase.scope,
     parameters: [idParameter, earlierToken],
-    query: writeQuerySchema,
+    query: eraseQuerySchema,
     responses: [
       {
         status: 204,
@@ -61,7 +68,8 @@ export const messageEndpoints = [
     async handle({ request, caller, query }, { cluster }) {
       const joined = tokenJoiner(request);
       const consistency = requiredConsistency(request);
-      const { token } = await cluster.erase(caller, { ids: [idOf(request)], ...query, consistency });
+      const allVersions = query.allVersions === 'true' || undefined;
+      const { token } = await cluster.erase(caller, { ids: [idOf(request)], ...query, allVersions, consistency });
       return { status: 204, headers: { [consistencyHeader]: joined(token) } };
     },
   }),

@@ -6,6 +6,7 @@ import type { Registry } from 'prom-client';
 import type { FigureRing } from '../history/figures.ts';
 import type { GatewayMetrics } from '../history/gateway-metrics.ts';
 import type { ResultType } from '../http/accepted-types.ts';
+import type { OldestMessages } from '../subscriptions/oldest-messages.ts';
 import { createLoaders, type Loaders } from './loaders.ts';
 
 /** What the HTTP request or the WebSocket contributes to the context of an operation. */
@@ -46,6 +47,7 @@ export interface PageSource {
 export interface GraphSources {
   readonly cluster: ClusterClient;
   readonly presence: Presence;
+  readonly oldestMessages: OldestMessages;
   /** Recent statistics. */
   readonly figures: FigureRing;
   readonly gateways: GatewayMetrics;
@@ -62,7 +64,7 @@ export interface GraphContext extends GraphSources, Transport {
 
 export function contextOf(
   transport: Transport,
-  { cluster, presence, figures, gateways, registry }: GraphSources,
+  { cluster, presence, oldestMessages, figures, gateways, registry }: GraphSources,
 ): GraphContext {
   const { caller, hasStreams, consistency, reportCost, reportToken } = transport;
   const loaders = createLoaders(cluster, caller, consistency);
@@ -70,6 +72,7 @@ export function contextOf(
   return {
     cluster,
     presence,
+    oldestMessages,
     figures,
     gateways,
     registry,

@@ -1,5 +1,5 @@
 import { decodeToken, joinTokens } from '@grapevine/shared/contracts/consistency-token.ts';
-import { eraseRequestSchema } from '@grapevine/shared/contracts/node-api.ts';
+import { allVersionsText, eraseRequestSchema } from '@grapevine/shared/contracts/node-api.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { parseInput } from '@grapevine/shared/http/parse.ts';
 import { builder, type FieldRules } from './builder.ts';
@@ -29,12 +29,13 @@ builder.mutationField('eraseMessage', (t) =>
       'Erases the body, headers and other texts of a message on all nodes, also on those that are away now. Its id, position and proof remain. Erasing it again has the same result. With `messages:post`, callers erase their own messages, together with the earlier ones of the same key.',
     args: {
       id: t.arg.id({ required: true }),
+      allVersions: t.arg.boolean({ description: allVersionsText }),
       acks: t.arg.int({ description: 'Number of nodes that must have the request on disk. Default: 1.' }),
       timeoutMs: t.arg.int({ description: 'Longest time to wait for these nodes, in milliseconds. Default: 5000.' }),
     },
     extensions: { ...rules },
-    resolve: async (_root, { id, acks, timeoutMs }, { cluster, caller, consistency, reportToken }) => {
-      const wanted = { ids: [id], acks: acks ?? undefined, timeoutMs: timeoutMs ?? undefined };
+    resolve: async (_root, { id, allVersions, acks, timeoutMs }, { cluster, caller, consistency, reportToken }) => {
+      const wanted = { ids: [id], allVersions: allVersions || undefined, acks: acks ?? undefined, timeoutMs: timeoutMs ?? undefined };
       const request = parseInput(eraseRequestSchema, wanted, 'eraseMessage');
       const { heldBy, token } = await cluster.erase(caller, { ...request, consistency });
       const joined = joinTokens(token, consistency === undefined ? undefined : decodeToken(consistency));

@@ -8,6 +8,7 @@ import './erase-message.ts';
 import './message-schema.ts';
 import './message-added.ts';
 import './message-erased.ts';
+import './oldest-message.ts';
 import './message-seen.ts';
 import './signal.ts';
 import './presence.ts';

@@ -1,18 +1,25 @@
 import type { Message, Page, PageOptions } from '../connect.ts';
 import { ErasedIds } from './erased-ids.ts';
+import { type ListedMessage, listOf, nameOf } from './message-list.ts';
 
 /**
- * Each time so many messages have arrived, all but so many are dropped. A tab that stays open therefore has up to twice as many, which React still
- * renders quickly, and a page that was just loaded stays for a while.
+ * Each time so many versions have arrived, all but so many listed messages are dropped. A tab that stays open therefore
+ * has up to twice as many, which React still renders quickly, and a page that was just loaded stays for a while.
  */
 const keptMessages = 500;
+/** Replaced versions that are kept, because one is shown again if a later one is erased. Above this, most are dropped. */
+const maxReplaced = 1_000;
+/** Versions of all kinds that are kept. Only a topic that mostly has ended keys or edits of old messages reaches it. */
+const maxVersions = 10_000;
 
 type Place = Pick<PageOptions, 'before' | 'filter'>;
 
-/** The newest part of a topic, with all versions of its messages. It grows by live messages at one end, and by pages at the other. */
+/** The newest part of a topic, with the versions of its messages. Live messages extend one end, pages the other. */
 export class History<Body> {
   #versions: Message<Body>[] = [];
   readonly #erased = new ErasedIds();
+  /** The names of the messages of which versions were dropped. */
+  #thinned = new Set<string>();
   #older: Place | undefined;
   #fromMs = Number.NEGATIVE_INFINITY;
   /** Live messages since the older end has changed. */
@@ -21,6 +28,11 @@ export class History<Body> {
   /** Oldest first. */
   get versions(): readonly Message<Body>[] {
     return this.#versions;
+  }
+
+  /** The messages that a page shows of these versions. */
+  get listed(): ListedMessage<Body>[] {
+    return listOf({ versions: this.#versions, fromMs: this.#fromMs, unsent: [] }, []);
   }
 
   /** Where the next older page ends; undefined if there is none. */
@@ -42,6 +54,7 @@ export class History<Body> {
     this.#older = hasPreviousPage && startCursor !== undefined ? { before: startCursor } : undefined;
     this.#fromMs = this.#older === undefined ? Number.NEGATIVE_INFINITY : +(messages[0]?.createdAt ?? this.#fromMs);
     this.#arrivals = 0;
+    this.#thin();
   }
 
   /** Adds a live message. It belongs at the end, unless its node was cut off; then an older page can have had it already. */
@@ -50,18 +63,49 @@ export class History<Body> {
     const place = this.#placeOf(+message.createdAt + 1);
     if (this.#versions.slice(this.#placeOf(+message.createdAt), place).some(({ id }) => id === message.id)) return;
     this.#versions.splice(place, 0, message);
-    if (++this.#arrivals >= keptMessages) this.#dropOldest();
+    if (++this.#arrivals < keptMessages) return;
+    this.#dropOldest();
+    this.#thin();
   }
 
-  erase(id: string): void {
+  /** Returns false if a dropped version may take the place of the erased one. Its message is then left out. */
+  erase(id: string): boolean {
     this.#erased.add(id);
-    this.#versions = this.#versions.filter((version) => version.id !== id);
+    const erased = this.#versions.find((version) => version.id === id);
+    if (erased === undefined) return true;
+    const name = nameOf(erased);
+    const isThinned = this.#thinned.has(name);
+    this.#versions = this.#versions.filter((version) => (isThinned ? nameOf(version) !== name : version !== erased));
+    return !isThinned;
+  }
+
+  /** Removes versions that retention has removed. */
+  expire(ids: readonly string[]): void {
+    const expired = new Set(ids);
+    this.#versions = this.#versions.filter(({ id }) => !expired.has(id));
+  }
+
+  /** If too many versions are replaced, keeps of each message its last end, the first one after it, and the newest. */
+  #thin(): void {
+    type Kept = Partial<Record<'end' | 'first' | 'newest', Message<Body> | undefined>>;
+    const byName = new Map<string, Kept>();
+    for (const version of this.#versions) {
+      const { end, first = version } = byName.get(nameOf(version)) ?? {};
+      byName.set(nameOf(version), version.endsKey ? { end: version } : { end, first, newest: version });
+    }
+    this.#thinned = new Set([...this.#thinned].filter((name) => byName.has(name)));
+    if (this.#versions.length - byName.size <= maxReplaced) return;
+    const kept = new Set([...byName.values()].flatMap(({ end, first, newest }) => [end, first, newest]));
+    for (const version of this.#versions) if (!kept.has(version)) this.#thinned.add(nameOf(version));
+    this.#versions = this.#versions.filter((version) => kept.has(version));
   }
 
   /** Live messages have no cursors, so this cuts between two milliseconds, where a page can end too. */
   #dropOldest(): void {
     this.#arrivals = 0;
-    const until = this.#versions.at(-keptMessages)?.createdAt;
+    // Versions of messages that are not listed, such as ended ones, have a limit too.
+    const times = [this.listed.at(-keptMessages)?.writtenAt, this.#versions.at(-maxVersions)?.createdAt];
+    const [until] = times.flatMap((time) => time ?? []).sort((a, b) => +b - +a);
     if (until === undefined) return;
     const dropped = this.#versions.splice(0, this.#placeOf(+until));
     // What lies before `fromMs` is in the older pages anyway.

@@ -1,8 +1,8 @@
-/** Turns the history of a topic and the content of an outbox into the list that a page shows. */
+/** Turns the history of a topic and the waiting writes into the list that a page shows. */
 
 import type { GrapevineError, Message, UnsentMessage } from '../connect.ts';
 
-/** The header by which a stored message is recognised as one that waited in the outbox. It repeats the idempotency key, which readers do not get. */
+/** The header by which a stored message is recognised as one that was shown while it waited. It repeats the idempotency key, which readers do not get. */
 export const writeHeader = 'write-id';
 /**
  * The header of an edit, with the time of the first version in ISO 8601. It only tells readers that this version is in an older page. Authors
@@ -15,7 +15,7 @@ export interface ListedMessage<Body = unknown> extends Message<Body> {
   /** When a node stored its first version. */
   readonly writtenAt: Date;
   readonly isEdited: boolean;
-  /** Whether `body` is that of an edit which is still in the outbox. */
+  /** Whether `body` is that of an edit which is not stored yet. */
   readonly isWaiting: boolean;
 }
 
@@ -38,7 +38,7 @@ export interface ListSource<Body> {
   readonly versions: readonly Message<Body>[];
   /** Messages that were written before this time belong to older pages, and are left out. */
   readonly fromMs: number;
-  /** What waits in the outbox, oldest first. */
+  /** The writes that are not stored yet, oldest first. */
   readonly unsent: readonly UnsentMessage<Body>[];
 }
 
@@ -61,9 +61,10 @@ export function listOf<Body>(
     const edit = newest.key === undefined ? undefined : edits.get(newest.key);
     if (edit !== undefined) return { ...withBody(newest, edit), writtenAt, isEdited: true, isWaiting: true };
     // Two nodes can store one write, and the second copy is no edit.
-    const isEdited = isEdit(newest) || (newest !== first && newest.headers[writeHeader] === undefined);
+    const write = newest.headers[writeHeader];
+    const isEdited = isEdit(newest) || (newest !== first && (write === undefined || write !== first.headers[writeHeader]));
     const known = listed.get(newest.id);
-    if (known?.writtenAt === writtenAt && !known.isWaiting) return known;
+    if (known?.writtenAt.getTime() === +writtenAt && known.isEdited === isEdited && !known.isWaiting) return known;
     return { ...newest, writtenAt, isEdited, isWaiting: false };
   });
 }

@@ -1,201 +1,194 @@
-import type {
-  Grapevine,
-  GrapevineError,
-  Message,
-  Outbox,
-  OutboxChange,
-  Page,
-  PageOptions,
-  SubscribeOptions,
-  UnsentMessage,
-} from '../connect.ts';
+import type { Grapevine, GrapevineError, Page, PageOptions, SubscribeOptions, UnsentMessage } from '../connect.ts';
+import { keepTrying } from '../reading/keep-trying.ts';
 import { pause, pauseMs } from '../transport/retry.ts';
-import { endedBy, whenAborted } from '../transport/when-aborted.ts';
+import { endedBy } from '../transport/when-aborted.ts';
 import { History } from './history.ts';
-import { keepTrying } from './keep-trying.ts';
 import { isEdit, type ListedMessage, listOf, type WaitingMessage, writeHeader } from './message-list.ts';
+import { revived } from './revived.ts';
+import { ShownWrites } from './shown-writes.ts';
+import type { Model, ModelHost } from './store.ts';
+import type { Stores } from './stores.ts';
 
-/** Longest time in milliseconds for which a sent message still counts as waiting, so that it does not vanish until the subscription delivers it. */
-const arrivalMs = 10_000;
+/** The largest page of the server. */
+const maxPageSize = 100;
+/** Requests with which a list is filled once. Behind more than 5,000 edits, the user has to ask for older messages. */
+const maxPages = 55;
 
-export interface WindowView<Body> {
+export interface WindowValue<Body> {
   /** In the order in which they were written. A message stays the same object until it changes. */
   readonly messages: readonly ListedMessage<Body>[];
-  /** Writes that were refused, and new messages that are not stored yet. */
+  /** Writes that the outbox has found refused, and new messages that are not stored yet. */
   readonly waiting: readonly WaitingMessage<Body>[];
-  /** True until the first page has been read, or has failed. */
-  readonly isLoading: boolean;
   readonly hasOlder: boolean;
   /** Reads the page before the oldest message. Does nothing while one is being read. */
   readonly loadOlder: () => void;
   /** The consistency token after the newest message. Save it for `useUnread`. */
   readonly position: string | undefined;
-  /** Why `messages` is no longer live. */
-  readonly error: Error | undefined;
 }
 
-export interface WindowSource {
-  readonly client: Grapevine;
-  readonly outbox: Outbox | undefined;
+export interface WindowSelection {
   readonly topic: string;
   readonly pageSize: number;
 }
 
-/** Keeps the history of a topic and its messages in the outbox up to date, and shows them together. It lasts until `signal` is aborted. */
-export class MessageWindow<Body> {
-  readonly #source: WindowSource;
-  readonly #show: (view: WindowView<Body>) => void;
-  readonly #signal: AbortSignal;
-  /** Ends the reading of the topic. */
-  readonly #reading = new AbortController();
+/** Keeps the newest part of a topic up to date, and lists it together with the waiting writes. */
+export class MessageWindow<Body> implements Model<WindowValue<Body>> {
+  readonly #client: Grapevine;
+  readonly #selection: WindowSelection;
+  readonly #host: ModelHost;
+  readonly #writes: ShownWrites<Body>;
   #history = new History<Body>();
-  /** By idempotency key. */
-  readonly #unsent = new Map<string, UnsentMessage<Body>>();
   #messages: readonly ListedMessage<Body>[] = [];
   /** Undefined until the first page has been read. */
   #position: string | undefined;
-  #error: Error | undefined;
-  #willShow = false;
-  #wantOlder = (): void => undefined;
-  readonly #loadOlder = (): void => this.#wantOlder();
+  /** Whether the history is initial data, from which the first call of `follow` continues. */
+  #isInitial = false;
+  /** Has older pages read until so many messages are listed. Does nothing while they are being read. */
+  #want = (_count: number): void => undefined;
+  readonly #loadOlder = (): void => this.#want(this.#messages.length + this.#selection.pageSize);
 
-  constructor(source: WindowSource, show: (view: WindowView<Body>) => void, signal: AbortSignal) {
-    this.#source = source;
-    this.#show = show;
-    this.#signal = signal;
+  constructor({ client, writes }: Stores, selection: WindowSelection, host: ModelHost, initial: Page<Body> | undefined) {
+    this.#client = client;
+    this.#selection = selection;
+    this.#host = host;
+    const hasArrived = ({ idempotencyKey }: UnsentMessage<Body>): boolean =>
+      this.#history.versions.some(({ headers }) => headers[writeHeader] === idempotencyKey);
+    this.#writes = new ShownWrites({ writes, topic: selection.topic, hasArrived }, host);
+    if (initial === undefined) return;
+    this.#isInitial = true;
+    this.#use(historyOf(initial), initial.consistencyToken);
   }
 
-  /** Stops reading at the first error that a retry cannot solve. The outbox still takes messages then, so it is still shown. */
-  async follow(): Promise<void> {
-    whenAborted(this.#signal, () => this.#reading.abort());
-    try {
-      await Promise.all([this.#followOutbox(), this.#followTopic()]);
-    } catch (error) {
-      this.#reading.abort();
-      this.#error = error as Error;
-      this.#showSoon();
-    }
-  }
-
-  /** Starts again with the newest page if edits or erasures have expired before they arrived. */
-  async #followTopic(): Promise<void> {
+  /** Starts again with the newest page if changes have expired before they arrived, or the history needs that. */
+  async follow(signal: AbortSignal): Promise<void> {
     for (let attempt = 0; ; attempt++) {
-      const run = endedBy(this.#reading.signal);
+      const run = endedBy(signal);
       try {
-        return await this.#followFromNewest(run.signal);
+        if ((await this.#followFromNewest(run.signal)) === 'ended') return;
+        attempt = 0;
       } catch (error) {
-        run.abort();
         if ((error as Partial<GrapevineError> | undefined)?.code !== 'HISTORY_EXPIRED') throw error;
-        await pause(pauseMs(attempt, error), this.#reading.signal);
+      } finally {
+        run.abort();
       }
+      await pause(pauseMs(attempt, undefined), signal);
     }
   }
 
-  async #followFromNewest(signal: AbortSignal): Promise<void> {
-    const page = await this.#read({}, signal);
-    this.#history = new History();
-    const since = page.consistencyToken;
-    this.#position = since;
-    this.#prepend(page);
-    const options = { since, signal, failIfExpired: true };
-    await Promise.all([this.#followMessages(options), this.#followErasures(options), this.#readOlderPages(signal)]);
-  }
-
-  async #followMessages(options: SubscribeOptions): Promise<void> {
-    const { client, topic } = this.#source;
-    for await (const message of client.subscribe<Body>(topic, options)) {
-      this.#position = message.consistencyToken;
-      this.#history.add(message);
-      this.#noteArrival(message);
-      this.#showSoon();
-    }
-  }
-
-  async #followErasures(options: SubscribeOptions): Promise<void> {
-    const { client, topic } = this.#source;
-    for await (const { id } of client.erasures(topic, options)) {
-      this.#history.erase(id);
-      this.#showSoon();
-    }
-  }
-
-  async #readOlderPages(signal: AbortSignal): Promise<void> {
-    for (;;) {
-      await new Promise<void>((resolve) => {
-        this.#wantOlder = resolve;
-      });
-      await this.#readOlderPage(signal);
-    }
-  }
-
-  async #readOlderPage(signal: AbortSignal): Promise<void> {
-    const { older } = this.#history;
-    if (older === undefined) return;
-    const page = await this.#read(older, signal);
-    // If the history has dropped messages meanwhile, this page would leave a gap.
-    if (older === this.#history.older) this.#prepend(page);
-    else await this.#readOlderPage(signal);
-  }
-
-  #read(place: PageOptions, signal: AbortSignal): Promise<Page<Body>> {
-    const { client, topic, pageSize } = this.#source;
-    return keepTrying(() => client.messages<Body>(topic, { ...place, last: pageSize, signal }), signal);
-  }
-
-  #prepend(page: Page<Body>): void {
-    this.#history.prepend(page);
-    for (const message of page.messages) this.#noteArrival(message);
-    this.#showSoon();
-  }
-
-  async #followOutbox(): Promise<void> {
-    const { outbox } = this.#source;
-    if (outbox === undefined) return;
-    const stop = outbox.watch((change) => this.#applyChange(change));
-    this.#signal.addEventListener('abort', stop);
-    for (const message of await outbox.waiting()) this.#applyChange({ state: 'waiting', message, error: undefined });
-  }
-
-  #applyChange({ state, message }: OutboxChange): void {
-    const { topic, headers, idempotencyKey } = message;
-    if (topic !== this.#source.topic || headers[writeHeader] !== idempotencyKey) return;
-    const remove = (): void => {
-      if (this.#unsent.delete(idempotencyKey)) this.#showSoon();
-    };
-    if (state === 'refused') remove();
-    else if (state === 'sent') pause(arrivalMs, this.#signal).then(remove, remove);
-    else if (!this.#history.versions.some((version) => version.headers[writeHeader] === idempotencyKey)) {
-      this.#unsent.set(idempotencyKey, message as UnsentMessage<Body>);
-      this.#showSoon();
-    }
-  }
-
-  #noteArrival({ headers }: Message<Body>): void {
-    this.#unsent.delete(headers[writeHeader] ?? '');
-  }
-
-  /** Messages come in bursts, for example after an outage. Each burst is listed once. */
-  #showSoon(): void {
-    if (this.#willShow) return;
-    this.#willShow = true;
-    setTimeout(() => {
-      this.#willShow = false;
-      this.#show(this.#view());
-    });
-  }
-
-  #view(): WindowView<Body> {
+  value(): WindowValue<Body> {
     const { versions, fromMs, older } = this.#history;
-    const unsent = [...this.#unsent.values()];
+    const { unsent, refused } = this.#writes;
     this.#messages = listOf({ versions, fromMs, unsent }, this.#messages);
     return {
       messages: this.#messages,
-      waiting: unsent.filter((write) => !isEdit(write)),
-      isLoading: this.#position === undefined && this.#error === undefined,
+      waiting: [...refused, ...unsent.filter((write) => !isEdit(write) && !write.endsKey)],
       hasOlder: older !== undefined,
       loadOlder: this.#loadOlder,
       position: this.#position,
-      error: this.#error,
     };
   }
+
+  async #followFromNewest(signal: AbortSignal): Promise<'ended' | 'incomplete'> {
+    const wasInitial = this.#isInitial;
+    this.#isInitial = false;
+    if (!wasInitial) await this.#readNewest(signal);
+    const options = { since: this.#position, signal, failIfExpired: true };
+    const never = (work: Promise<void>) => work.then(() => new Promise<never>(() => undefined));
+    const readsOlder = this.#readOlderPages(signal);
+    if (wasInitial) this.#want(this.#selection.pageSize);
+    return Promise.race([
+      this.#followErasures(options),
+      ...[this.#followMessages(options), this.#followExpirations(options), readsOlder].map(never),
+    ]);
+  }
+
+  /** Replaces the history by one that lists as many messages. */
+  async #readNewest(signal: AbortSignal): Promise<void> {
+    const { pageSize } = this.#selection;
+    const page = await this.#read({ last: pageSize }, signal);
+    const history = new History<Body>();
+    history.prepend(page);
+    await this.#fill(history, Math.max(pageSize, this.#messages.length), signal);
+    if (!signal.aborted) this.#use(history, page.consistencyToken);
+  }
+
+  #use(history: History<Body>, position: string): void {
+    this.#history = history;
+    this.#position = position;
+    for (const version of history.versions) this.#writes.noteArrival(version);
+    this.#host.changed();
+  }
+
+  async #followMessages(options: SubscribeOptions): Promise<void> {
+    for await (const message of this.#client.subscribe<Body>(this.#selection.topic, options)) {
+      this.#position = message.consistencyToken;
+      this.#history.add(message);
+      this.#writes.noteArrival(message);
+      if (message.endsKey) this.#refill();
+      else this.#host.changed();
+    }
+  }
+
+  /** Returns `incomplete` as soon as the history has to be read again. */
+  async #followErasures(options: SubscribeOptions): Promise<'ended' | 'incomplete'> {
+    for await (const { id } of this.#client.erasures(this.#selection.topic, options)) {
+      const isComplete = this.#history.erase(id);
+      this.#refill();
+      if (!isComplete) return 'incomplete';
+    }
+    return 'ended';
+  }
+
+  async #followExpirations(options: SubscribeOptions): Promise<void> {
+    for await (const ids of this.#client.expirations(this.#selection.topic, () => this.#history.versions, options)) {
+      this.#history.expire(ids);
+      this.#refill();
+    }
+  }
+
+  /** Older messages take the place of those that are gone, so that a room does not look empty. */
+  #refill(): void {
+    this.#want(this.#selection.pageSize);
+    this.#host.changed();
+  }
+
+  /** Ends only with an error. */
+  async #readOlderPages(signal: AbortSignal): Promise<void> {
+    for (;;) {
+      const count = await new Promise<number>((resolve) => {
+        this.#want = resolve;
+      });
+      await this.#fill(this.#history, count, signal);
+    }
+  }
+
+  /** Reads older pages until `count` messages are listed. Pages contain versions, so they grow while too few are new. */
+  async #fill(history: History<Body>, count: number, signal: AbortSignal): Promise<void> {
+    for (let pages = 0; pages < maxPages && history.older !== undefined && !signal.aborted; pages++) {
+      const { older } = history;
+      const missing = count - history.listed.length;
+      if (missing <= 0) return;
+      const page = await this.#read({ ...older, last: Math.min(maxPageSize, missing * 2 ** pages) }, signal);
+      // If the history has dropped messages meanwhile, this page would leave a gap.
+      if (older === history.older) history.prepend(page);
+      if (history === this.#history) this.#host.changed();
+    }
+  }
+
+  #read(selection: PageOptions, signal: AbortSignal): Promise<Page<Body>> {
+    return keepTrying(() => this.#client.messages<Body>(this.#selection.topic, { ...selection, signal }), signal);
+  }
+}
+
+/** What a hook shows of initial data before it has a store. */
+export function initialWindow<Body>(page: Page<Body>): WindowValue<Body> {
+  const { listed, older } = historyOf(page);
+  const position = page.consistencyToken;
+  return { messages: listed, waiting: [], hasOlder: older !== undefined, loadOlder: () => undefined, position };
+}
+
+function historyOf<Body>(initial: Page<Body>): History<Body> {
+  const history = new History<Body>();
+  history.prepend({ ...initial, messages: initial.messages.map(revived) });
+  return history;
 }

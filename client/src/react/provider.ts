@@ -1,33 +1,31 @@
-import { createContext, createElement, type ReactElement, type ReactNode, useContext, useMemo } from 'react';
+import { createContext, createElement, type ReactElement, type ReactNode, useContext, useEffect, useMemo } from 'react';
 import type { Grapevine, Outbox } from '../connect.ts';
-import { type Refusals, useRefusals } from './use-refusals.ts';
+import { Stores } from './stores.ts';
 
 export interface GrapevineProviderProps {
-  /** Create it once, outside components. */
+  /** Create one for each user, and keep it between renders. The hooks show nothing of an earlier one. */
   readonly client: Grapevine;
-  /** With an outbox, `send` and `edit` of `useMessages` also work offline. */
+  /** With an outbox, the writes of `useMessages` and `useTopicState` also work offline. */
   readonly outbox?: Outbox | undefined;
   readonly children?: ReactNode;
 }
 
-type Provided = Omit<GrapevineProviderProps, 'children'> & Refusals;
+const context = createContext<Stores | undefined>(undefined);
 
-const context = createContext<Provided | undefined>(undefined);
-
-/** Gives the hooks below it their client. It closes neither the client nor the outbox. */
+/** Gives the hooks below it their client, and the data that they share. It closes neither the client nor the outbox. */
 export function GrapevineProvider({ client, outbox, children }: GrapevineProviderProps): ReactElement {
-  const refusals = useRefusals(outbox);
-  const value = useMemo(() => ({ client, outbox, ...refusals }), [client, outbox, refusals]);
-  return createElement(context.Provider, { value }, children);
+  const stores = useMemo(() => new Stores(client, outbox), [client, outbox]);
+  useEffect(() => stores.start(), [stores]);
+  return createElement(context.Provider, { value: stores }, children);
 }
 
-export function useProvided(): Provided {
-  const provided = useContext(context);
-  if (provided === undefined) throw new TypeError("Expected a <GrapevineProvider> above Grapevine's hooks.");
-  return provided;
+export function useStores(): Stores {
+  const stores = useContext(context);
+  if (stores === undefined) throw new TypeError("Expected a <GrapevineProvider> above Grapevine's hooks.");
+  return stores;
 }
 
 /** The client of the provider, for calls in event handlers. */
 export function useGrapevine(): Grapevine {
-  return useProvided().client;
+  return useStores().client;
 }

@@ -1,7 +1,7 @@
 import type { Grapevine } from '../connect.ts';
 import { ErasedIds } from './erased-ids.ts';
 import { isEdit, nameOf } from './message-list.ts';
-import type { Follow } from './use-live.ts';
+import type { Follow } from './store.ts';
 
 /** A badge has room for two digits, and each counted message has to be downloaded. */
 const maxCount = 99;

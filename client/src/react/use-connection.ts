@@ -1,11 +1,18 @@
-import { useEffect, useState } from 'react';
 import type { GrapevineError } from '../connect.ts';
+import { whenAborted } from '../transport/when-aborted.ts';
 import { useGrapevine } from './provider.ts';
+import { following } from './store.ts';
+import { useStore } from './use-store.ts';
 
-/** Whether calls, subscriptions and the outbox work, and the error if they do not. It is `SIGNED_OUT` when the user's session has ended. */
+/**
+ * Whether calls, subscriptions and the outbox work, and the error if they do not. It is `SIGNED_OUT` when the user's
+ * session has ended.
+ */
 export function useConnection(): { readonly isOnline: boolean; readonly error: GrapevineError | undefined } {
   const client = useGrapevine();
-  const [error, setError] = useState<GrapevineError>();
-  useEffect(() => client.watchConnection(setError), [client]);
+  const { value: error } = useStore<GrapevineError | undefined>(
+    ['connection'],
+    following(async (show, signal) => void whenAborted(signal, client.watchConnection(show))),
+  );
   return { isOnline: error === undefined, error };
 }

@@ -1,25 +1,30 @@
-import { useCallback } from 'react';
-import type { JobStatus } from '../connect.ts';
-import { keepTrying } from './keep-trying.ts';
+import type { NarrowedJobStatus } from '../connect.ts';
+import type { JobPartOf } from '../declared-types.ts';
+import { keepTrying } from '../reading/keep-trying.ts';
 import { useGrapevine } from './provider.ts';
-import { type Follow, useLive } from './use-live.ts';
+import { following } from './store.ts';
+import { useStore } from './use-store.ts';
 
 /** The state, progress and result of a job, live. `status` is undefined until it is known, and without an `id`. */
-export function useJob<Result = unknown, Progress = unknown>(
-  group: string,
+export function useJob<Result = unknown, Progress = unknown, Group extends string = string>(
+  group: Group,
   id: string | undefined,
-): { readonly status: JobStatus<Result, Progress> | undefined; readonly error: Error | undefined } {
+): {
+  readonly status:
+    | NarrowedJobStatus<JobPartOf<Group, 'result', Result>, JobPartOf<Group, 'progress', Progress>>
+    | undefined;
+  readonly error: Error | undefined;
+} {
+  type Status = NarrowedJobStatus<JobPartOf<Group, 'result', Result>, JobPartOf<Group, 'progress', Progress>>;
   const client = useGrapevine();
-  const follow = useCallback<Follow<JobStatus<Result, Progress>>>(
-    async (show, signal) => {
-      if (id === undefined) return;
-      const job = client.queue(group).job<Result, Progress>(id);
+  const { value, error } = useStore<Status>(
+    id === undefined ? undefined : ['job', group, id],
+    following(async (show, signal) => {
+      const job = client.queue<string>(group).job(id ?? '');
       await keepTrying(async () => {
-        for await (const status of job.updates({ signal })) show(status);
+        for await (const status of job.updates({ signal })) show(status as Status);
       }, signal);
-    },
-    [client, group, id],
+    }),
   );
-  const { value, error } = useLive(follow);
   return { status: value, error };
 }

@@ -1,80 +1,118 @@
-import { useCallback, useMemo } from 'react';
-import type { PublishOptions } from '../connect.ts';
-import { randomKey } from '../message.ts';
-import { editHeader, type ListedMessage, type WaitingMessage, writeHeader } from './message-list.ts';
-import { MessageWindow, type WindowView } from './message-window.ts';
-import { useProvided } from './provider.ts';
-import { type Follow, useLive } from './use-live.ts';
+import { useMemo } from 'react';
+import { encodingHeader } from '../binary-body.ts';
+import type { Message, Page } from '../connect.ts';
+import type { BodyOf } from '../declared-types.ts';
+import { isBlob, isJsonType, kindOf, randomKey } from '../message.ts';
+import { editHeader, type ListedMessage, type WaitingMessage } from './message-list.ts';
+import { initialWindow, MessageWindow, type WindowValue } from './message-window.ts';
+import { useStores } from './provider.ts';
+import { removeMessage } from './remove-message.ts';
+import { requireTopic } from './require-topic.ts';
+import { useStore } from './use-store.ts';
+import type { WriteOptions } from './waiting-writes.ts';
 
-type SendOptions = Pick<PublishOptions, 'headers' | 'contentType'>;
-
-interface Writes<Body> {
-  /** Publishes a message with a key of its own. Resolves when it is in the outbox, or without one, when it is stored. Rejects an empty text. */
-  readonly send: (body: Body | Blob | Uint8Array, options?: SendOptions) => Promise<void>;
-  /** Replaces a message that has a key, in the same way. */
-  readonly edit: (message: ListedMessage<Body>, body: Body | Blob | Uint8Array, options?: SendOptions) => Promise<void>;
-  /** Ends the key of a message, and erases it. Needs a connection, and rejects while an edit of it waits. */
-  readonly remove: (message: ListedMessage<Body>) => Promise<void>;
+export interface MessagesOptions<Body = unknown> {
+  /** How many messages are listed at first, and added by `loadOlder`. At most 100; 50 when absent. */
+  readonly pageSize?: number | undefined;
+  /** The newest page, which a server has read with `last`, also after JSON. The hook shows it and continues from it. */
+  readonly initial?: Page<Body> | undefined;
 }
 
-export interface Messages<Body = unknown> extends WindowView<Body>, Writes<Body> {
+interface Writes<Body> {
+  /**
+   * Publishes a message with a key of its own, which is in `waiting` at once. Resolves when it is in the outbox, or
+   * without one, when it is stored. Rejects an empty text.
+   */
+  readonly send: (body: Body | Blob | Uint8Array, options?: WriteOptions) => Promise<void>;
+  /**
+   * Replaces a message that has a key, in the same way. It keeps its headers unless `options` has others, and its content
+   * type if the body stays of the same kind: text, JSON or bytes.
+   */
+  readonly edit: (message: ListedMessage<Body>, body: Body | Blob | Uint8Array, options?: WriteOptions) => Promise<void>;
+  /**
+   * Erases a message with all its versions, or rejects and changes nothing. Needs a connection, and the scope
+   * `messages:erase` or, for own messages, `messages:post`. Rejects while an edit of it waits.
+   */
+  readonly remove: (message: ListedMessage<Body>) => Promise<void>;
   /** Removes a refused write from `waiting`. */
   readonly dismiss: (refused: WaitingMessage<Body>) => void;
 }
 
-const loading: WindowView<never> = {
+export interface Messages<Body = unknown> extends WindowValue<Body>, Writes<Body> {
+  /** True until the first page has been read, or has failed. */
+  readonly isLoading: boolean;
+  /** Why `messages` is no longer live. */
+  readonly error: Error | undefined;
+}
+
+const unread: WindowValue<never> = {
   messages: [],
   waiting: [],
-  isLoading: true,
   hasOlder: false,
   loadOlder: () => undefined,
   position: undefined,
-  error: undefined,
 };
 
 /**
- * The newest messages of a topic, live, and older ones on request. A message replaces the earlier one with its key, in its place. After every 500
- * live messages, only the newest 500 stay, and `loadOlder` reads the others again. `pageSize` is at most 100.
+ * The newest messages of a topic, live, and older ones on request. A message replaces the earlier one with its key, in
+ * its place. After every 500 live messages, only the newest 500 stay, and `loadOlder` reads the others again. Without a
+ * topic, it reads nothing.
  */
-export function useMessages<Body = unknown>(
-  topic: string,
-  { pageSize = 50 }: { readonly pageSize?: number } = {},
-): Messages<Body> {
-  const { client, outbox, refused, dismiss } = useProvided();
-  const follow = useCallback<Follow<WindowView<Body>>>(
-    (show, signal) => new MessageWindow({ client, outbox, topic, pageSize }, show, signal).follow(),
-    [client, outbox, topic, pageSize],
+export function useMessages<Body = unknown, Name extends string = string>(
+  topic: Name | undefined,
+  { pageSize = 50, initial }: MessagesOptions<BodyOf<Name, Body>> = {},
+): Messages<BodyOf<Name, Body>> {
+  type Stored = BodyOf<Name, Body>;
+  const stores = useStores();
+  // A page from the middle of a topic would leave a gap.
+  const hasInitial = topic !== undefined && initial?.hasNextPage === false;
+  const { value = unread, error } = useStore<WindowValue<Stored>, Page<Stored>>(
+    topic === undefined ? undefined : ['messages', topic, pageSize],
+    (host, data) => new MessageWindow(stores, { topic: requireTopic(topic), pageSize }, host, data),
+    hasInitial ? { topic, data: initial, toValue: initialWindow } : undefined,
   );
-  const { value = loading } = useLive(follow);
-  const waiting = useMemo(
-    () => [...(refused.filter((write) => write.topic === topic) as WaitingMessage<Body>[]), ...value.waiting],
-    [refused, topic, value.waiting],
-  );
-  return { ...value, ...useWrites<Body>(topic), waiting, dismiss };
+  const isLoading = topic !== undefined && value.position === undefined && error === undefined;
+  return { ...value, isLoading, error, ...useWrites<Stored>(topic, pageSize) };
 }
 
-function useWrites<Body>(topic: string): Writes<Body> {
-  const { client, outbox } = useProvided();
+function useWrites<Body>(topic: string | undefined, pageSize: number): Writes<Body> {
+  const stores = useStores();
   return useMemo(() => {
-    const write = async (key: string, body: unknown, options: SendOptions): Promise<void> => {
+    const write = async (key: string, body: unknown, options: WriteOptions): Promise<void> => {
       if (body === '')
         throw new TypeError('An empty text would end the key of the message. To delete one, call remove.');
-      const idempotencyKey = randomKey();
-      const headers = { ...options.headers, [writeHeader]: idempotencyKey };
-      await (outbox ?? client).publish(topic, body, { ...options, key, idempotencyKey, headers });
+      await stores.writes.publish(requireTopic(topic), key, body, options);
     };
     return {
       send: (body, options = {}) => write(randomKey(), body, options),
-      edit: async ({ key, writtenAt }, body, options = {}) => {
+      edit: async (message, body, options = {}) => {
+        const { key, writtenAt } = message;
         if (key === undefined) throw new TypeError('A message without a key cannot be edited.');
-        const headers = { ...options.headers, [editHeader]: writtenAt.toISOString() };
-        await write(key, body, { ...options, headers });
+        const contentType = options.contentType ?? (isSameKind(message, body) ? message.contentType : undefined);
+        const headers = { ...(options.headers ?? ownHeaders(message)), [editHeader]: writtenAt.toISOString() };
+        await write(key, body, { ...options, ...(contentType && { contentType }), headers });
       },
-      remove: async ({ id, key, isWaiting }) => {
-        if (isWaiting) throw new Error('An edit of this message waits in the outbox, and would bring it back.');
-        // Together, so that a page that closes when the message disappears does not leave its text stored.
-        await Promise.all([key !== undefined && client.publish(topic, '', { key }), client.erase(id)]);
+      remove: async (message) => {
+        if (message.isWaiting) throw new Error('An edit of this message waits, and would bring it back.');
+        // If an end user ends the key `status` of a service, that ends their own `~ada~status`.
+        const listed = stores.live<WindowValue<Body>>(['messages', topic, pageSize])?.value?.messages ?? [];
+        const hasNamesake = listed.some(({ key }) => key?.endsWith(`~${message.key}`));
+        await removeMessage(stores.client, message, !hasNamesake);
       },
+      dismiss: stores.writes.dismiss,
     };
-  }, [client, outbox, topic]);
+  }, [stores, topic, pageSize]);
+}
+
+/** The headers that the application has set. The others describe one version, or would schedule a job again. */
+function ownHeaders({ headers = {} }: Partial<Message>): Record<string, string> {
+  const isOwn = (name: string): boolean => name !== encodingHeader && !name.startsWith('grapevine-');
+  return Object.fromEntries(Object.entries(headers).filter(([name]) => isOwn(name)));
+}
+
+/** Whether `body` is read back as it was written with the content type of `message`. A `Blob` has a type of its own. */
+function isSameKind({ bytes, contentType }: Message, body: unknown): boolean {
+  if (isBlob(body)) return bytes !== undefined && body.type === '';
+  if (kindOf(body) === 'Uint8Array') return bytes !== undefined;
+  return bytes === undefined && isJsonType(contentType) === (typeof body !== 'string');
 }

@@ -1,8 +1,10 @@
-import { useCallback, useEffect, useRef } from 'react';
+import { useEffect, useId, useRef, useState } from 'react';
 import type { Member, Presence } from '../connect.ts';
-import { keepTrying } from './keep-trying.ts';
+import { keepTrying } from '../reading/keep-trying.ts';
 import { useGrapevine } from './provider.ts';
-import { type Follow, useLive } from './use-live.ts';
+import { requireTopic } from './require-topic.ts';
+import { following } from './store.ts';
+import { useStore } from './use-store.ts';
 
 interface Members<State> {
   /** At most 100; empty until they are known. */
@@ -15,30 +17,43 @@ type Joined<State> = Omit<Members<State>, 'error'> & { readonly presence: Presen
 
 const noMembers = { members: [], count: 0, presence: undefined };
 
-/** Who is in a topic, live. With a `state`, which need not be memoized, this client is a member while the component is mounted. */
-export function usePresence<State = unknown>(topic: string, state?: State): Members<State> {
+/**
+ * Who is in a topic, live. With a `state`, which need not be memoized, the component is a member while it is mounted.
+ * Without a topic, it reads nothing.
+ */
+export function usePresence<State = unknown>(topic: string | undefined, state?: State): Members<State> {
   const client = useGrapevine();
   const json: string | undefined = JSON.stringify(state);
   const isMember = json !== undefined;
   const latest = useRef(state);
   useEffect(() => {
-    latest.current = state;
+    if (isMember) latest.current = state;
   });
-  const follow = useCallback<Follow<Joined<State>>>(
-    async (show, signal) => {
+  // Components that only look share a store. Each member has its own, because each has its own state.
+  const memberId = useId();
+  const joined = useStore<Joined<State>>(
+    topic === undefined ? undefined : ['presence', topic, isMember && memberId],
+    following(async (show, signal) => {
       const options = { signal, ...(isMember && latest.current !== undefined && { state: latest.current }) };
-      const presence = await keepTrying(() => client.presence<State>(topic, options), signal);
+      const presence = await keepTrying(() => client.presence<State>(requireTopic(topic), options), signal);
       show({ presence, members: presence.members, count: presence.count });
       for await (const { members, count } of presence.changes()) show({ presence, members, count });
-    },
-    [client, topic, isMember],
+    }),
   );
-  const joined = useLive(follow);
   const { presence, members, count } = joined.value ?? noMembers;
-  // Also runs after joining, because the state may have changed meanwhile.
-  const update = useCallback(async () => {
-    if (json !== undefined) await presence?.update(JSON.parse(json));
+  const updateError = useUpdate(presence, json);
+  return { members, count, error: joined.error ?? updateError };
+}
+
+/** Sends each new state, also the one after joining, which may have changed meanwhile. Returns why it was refused. */
+function useUpdate<State>(presence: Presence<State> | undefined, json: string | undefined): Error | undefined {
+  const [refusal, setRefusal] = useState<{ readonly presence: unknown; readonly json: string; readonly error: Error }>();
+  useEffect(() => {
+    if (json === undefined) return;
+    presence?.update(JSON.parse(json)).then(
+      () => setRefusal(undefined),
+      (error: Error) => setRefusal({ presence, json, error }),
+    );
   }, [presence, json]);
-  const updated = useLive(update);
-  return { members, count, error: joined.error ?? updated.error };
+  return refusal?.presence === presence && refusal?.json === json ? refusal?.error : undefined;
 }

@@ -1,39 +1,73 @@
 import { useCallback, useEffect, useRef, useState } from 'react';
-import type { GrapevineError, Signal } from '../connect.ts';
-import { keepTrying } from './keep-trying.ts';
+import type { Grapevine, GrapevineError, Signal } from '../connect.ts';
+import { keepTrying } from '../reading/keep-trying.ts';
 import { useGrapevine } from './provider.ts';
-import { type Follow, useLive } from './use-live.ts';
+import { requireTopic } from './require-topic.ts';
+import type { Model } from './store.ts';
+import { useStore } from './use-store.ts';
 
 interface Signals<Body> {
-  /** Sends a signal. During an outage it is dropped, because signals can always be lost. */
+  /** Sends a signal. During an outage it is dropped, because signals can always be lost. So it is without a topic. */
   readonly send: (body: Body) => void;
   /** Why signals do not arrive, or why the last one was refused, for example for its size. */
   readonly error: Error | undefined;
 }
 
-/** Calls `listener` for each signal of a topic, also for this client's own. It need not be memoized. */
-export function useSignals<Body = unknown>(topic: string, listener: (signal: Signal<Body>) => void): Signals<Body> {
+type Listeners<Body> = Set<{ readonly current: (signal: Signal<Body>) => void }>;
+
+/**
+ * Calls `listener` for each signal of a topic, also for this client's own. It need not be memoized. If it throws, the
+ * error is logged and later signals still arrive. Without a topic, it reads nothing.
+ */
+export function useSignals<Body = unknown>(
+  topic: string | undefined,
+  listener: (signal: Signal<Body>) => void,
+): Signals<Body> {
   const client = useGrapevine();
   const latest = useRef(listener);
   useEffect(() => {
     latest.current = listener;
   });
-  const follow = useCallback<Follow<never>>(
-    (_show, signal) =>
-      keepTrying(async () => {
-        for await (const received of client.signals<Body>(topic, { signal })) latest.current(received);
-      }, signal),
-    [client, topic],
+  const { value: listeners, error } = useStore(topic === undefined ? undefined : ['signals', topic], () =>
+    signalModel<Body>(client, requireTopic(topic)),
   );
-  const [refusal, setRefusal] = useState<{ readonly topic: string; readonly error: Error }>();
-  const send = useCallback(
-    (body: Body) =>
-      void client.signal(topic, body).then(
+  useEffect(() => {
+    listeners?.add(latest);
+    return () => void listeners?.delete(latest);
+  }, [listeners]);
+  const [refusal, setRefusal] = useState<{ readonly send: unknown; readonly error: Error }>();
+  const send: Signals<Body>['send'] = useCallback(
+    function sendToTopic(body: Body): void {
+      if (topic === undefined) return;
+      client.signal(topic, body).then(
         () => setRefusal(undefined),
-        (error: GrapevineError) => setRefusal(error.retryable ? undefined : { topic, error }),
-      ),
+        (error: GrapevineError) => setRefusal(error.retryable ? undefined : { send: sendToTopic, error }),
+      );
+    },
     [client, topic],
   );
-  const { error } = useLive(follow);
-  return { send, error: error ?? (refusal?.topic === topic ? refusal.error : undefined) };
+  // A refusal applies only to the client and the topic for which `send` was made.
+  return { send, error: error ?? (refusal?.send === send ? refusal.error : undefined) };
+}
+
+/** A signal changes no data. The value of this model is the set of listeners, which components join. */
+function signalModel<Body>(client: Grapevine, topic: string): Model<Listeners<Body>> {
+  const listeners: Listeners<Body> = new Set();
+  const deliver = (received: Signal<Body>): void => {
+    for (const listener of listeners) {
+      try {
+        listener.current(received);
+      } catch (error) {
+        // Other users choose the body. An uncaught error would let them end an app in React Native.
+        console.error('A listener of useSignals has failed:', error);
+      }
+    }
+  };
+  return {
+    follow: (signal) =>
+      keepTrying(async () => {
+        for await (const received of client.signals<Body>(topic, { signal })) deliver(received);
+      }, signal),
+    value: () => listeners,
+  };
 }

@@ -1,24 +1,63 @@
-import { useCallback } from 'react';
-import type { Message } from '../connect.ts';
-import { keepTrying } from './keep-trying.ts';
-import { useGrapevine } from './provider.ts';
-import { type Follow, useLive } from './use-live.ts';
+import { useMemo } from 'react';
+import type { StateSnapshot } from '../connect.ts';
+import type { BodyOf } from '../declared-types.ts';
+import type { WaitingMessage } from './message-list.ts';
+import { useStores } from './provider.ts';
+import { requireTopic } from './require-topic.ts';
+import { initialState, type StateMessage, type StateValue, StateView } from './state-view.ts';
+import { useStore } from './use-store.ts';
+import type { WriteOptions } from './waiting-writes.ts';
 
-type ByKey<Body> = ReadonlyMap<string, Message<Body>>;
+export interface TopicStateOptions<Body = unknown> {
+  /** The `snapshot()` of a state that a server has read, also after JSON. The hook shows it and continues from it. */
+  readonly initial?: StateSnapshot<Body> | undefined;
+}
 
-/** The newest message of each key of a topic, live. `state` is undefined until it has been read, and a new map after every change. */
-export function useTopicState<Body = unknown>(
-  topic: string,
-): { readonly state: ByKey<Body> | undefined; readonly error: Error | undefined } {
-  const client = useGrapevine();
-  const follow = useCallback<Follow<ByKey<Body>>>(
-    async (show, signal) => {
-      const state = await keepTrying(() => client.state<Body>(topic, { signal }), signal);
-      show(new Map(state.messages));
-      for await (const _change of state.changes({ signal })) show(new Map(state.messages));
-    },
-    [client, topic],
+export interface LiveState<Body = unknown> {
+  /** By key, in the order of their last changes. Undefined until it has been read, and a new map after changes. */
+  readonly state: ReadonlyMap<string, StateMessage<Body>> | undefined;
+  /** Why `state` is no longer live. */
+  readonly error: Error | undefined;
+  /**
+   * Replaces the message of a key. `state` shows it at once, and goes back if it is refused. Resolves when it is in the
+   * outbox, or without one, when it is stored. Rejects an empty text.
+   */
+  readonly set: (key: string, body: Body | Blob | Uint8Array, options?: WriteOptions) => Promise<void>;
+  /** Ends a key, in the same way. Its earlier messages stay in the topic. */
+  readonly remove: (key: string) => Promise<void>;
+  /** Writes that the outbox has found refused, with the reason. */
+  readonly refused: readonly WaitingMessage<Body>[];
+  /** Removes a write from `refused`. */
+  readonly dismiss: (refused: WaitingMessage<Body>) => void;
+}
+
+const unread: StateValue<never> = { state: undefined, refused: [] };
+
+/** The newest message of each key of a topic, live, with this client's waiting writes. Without a topic, it reads nothing. */
+export function useTopicState<Body = unknown, Name extends string = string>(
+  topic: Name | undefined,
+  { initial }: TopicStateOptions<BodyOf<Name, Body>> = {},
+): LiveState<BodyOf<Name, Body>> {
+  type Stored = BodyOf<Name, Body>;
+  const stores = useStores();
+  const { value = unread, error } = useStore<StateValue<Stored>, StateSnapshot<Stored>>(
+    topic === undefined ? undefined : ['state', topic],
+    (host, data) => new StateView(stores, requireTopic(topic), host, data),
+    topic === undefined || !initial ? undefined : { topic, data: initial, toValue: initialState },
   );
-  const { value, error } = useLive(follow);
-  return { state: value, error };
+  const writes = useMemo((): Pick<LiveState, 'set' | 'remove' | 'dismiss'> => {
+    const write = (key: string, body: unknown, options: WriteOptions): Promise<void> => {
+      if (typeof key !== 'string' || key === '') throw new TypeError(`Expected a text as key, found ${JSON.stringify(key)}.`);
+      return stores.writes.publish(requireTopic(topic), key, body, options);
+    };
+    return {
+      set: async (key, body, options = {}) => {
+        if (body === '') throw new TypeError('An empty text would end the key. To do that, call remove.');
+        await write(key, body, options);
+      },
+      remove: async (key) => write(key, '', {}),
+      dismiss: stores.writes.dismiss,
+    };
+  }, [stores, topic]);
+  return { ...value, error, ...writes };
 }

@@ -1,15 +1,21 @@
-import { useMemo } from 'react';
 import { useGrapevine } from './provider.ts';
+import { requireTopic } from './require-topic.ts';
+import { following } from './store.ts';
 import { followUnread, type UnreadCount, type UnreadOptions } from './unread-count.ts';
-import { useLive } from './use-live.ts';
+import { useStore } from './use-store.ts';
 
-/** How many new messages others have written in a topic, without edits and deleted messages. Live, and 0 until it is known. */
+/**
+ * How many new messages others have written in a topic, without edits and deleted messages. Live, and 0 until it is
+ * known or without a topic.
+ */
 export function useUnread(
-  topic: string,
+  topic: string | undefined,
   { since, reader }: UnreadOptions = {},
 ): UnreadCount & { readonly error: Error | undefined } {
   const client = useGrapevine();
-  const follow = useMemo(() => followUnread(client, topic, { since, reader }), [client, topic, since, reader]);
-  const { value = { count: 0, exact: true }, error } = useLive(follow);
+  const { value = { count: 0, exact: true }, error } = useStore<UnreadCount>(
+    topic === undefined ? undefined : ['unread', topic, since, reader],
+    following((show, signal) => followUnread(client, requireTopic(topic), { since, reader })(show, signal)),
+  );
   return { ...value, error };
 }

@@ -1,6 +1,8 @@
-import { useEffect, useState } from 'react';
 import type { User } from '../connect.ts';
+import { whenAborted } from '../transport/when-aborted.ts';
 import { useGrapevine } from './provider.ts';
+import { following } from './store.ts';
+import { useStore } from './use-store.ts';
 
 interface SignedInUser {
   /** Undefined while it is loading, and without a session. */
@@ -8,10 +10,17 @@ interface SignedInUser {
   readonly isLoading: boolean;
 }
 
+const loading: SignedInUser = { user: undefined, isLoading: true };
+
 /** Who is signed in at the gateway. Only for a client without a token. */
 export function useUser(): SignedInUser {
   const { session } = useGrapevine();
-  const [state, setState] = useState<SignedInUser>({ user: undefined, isLoading: true });
-  useEffect(() => session.watch((user) => setState({ user, isLoading: false })), [session]);
-  return state;
+  const { value = loading } = useStore<SignedInUser>(
+    ['user'],
+    following(async (show, signal) => {
+      const stop = session.watch((user) => show({ user, isLoading: false }));
+      whenAborted(signal, stop);
+    }),
+  );
+  return value;
 }

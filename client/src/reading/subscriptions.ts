@@ -1,5 +1,5 @@
 import { GrapevineError } from '../client-error.ts';
-import { documents, failingIfExpired } from '../documents.ts';
+import { documents, failingIfExpired, unknownDocumentCodes } from '../documents.ts';
 import { type Message, type MessageData, messageFrom } from '../message.ts';
 import type { MessageFilter } from '../message-filter.ts';
 import { oneByOne } from '../publishing/one-by-one.ts';
@@ -48,15 +48,11 @@ interface Resumable {
   readonly consistencyToken: string;
 }
 
-/** Returns items in the place of those that have expired, and the token after them. */
-type Recover<Item> = (signal: AbortSignal) => Promise<[Item[], string]>;
-
 /** A kind of subscription, and how its events become the items of the loop. */
 export interface Feed<Event extends Resumable, Item> {
   /** GraphQL subscriptions with the variable `since`, whose only field has the alias `event`. */
   readonly queries: SelectionQueries;
   readonly itemOf: (event: Event) => Item;
-  readonly recover?: Recover<Item> | undefined;
 }
 
 const messageFeed: Feed<Resumable & { readonly message: MessageData }, LiveMessage> = {
@@ -73,9 +69,6 @@ interface FeedVariables extends SubscribeOptions {
   readonly topics: readonly string[];
   readonly since: string;
 }
-
-/** How servers before release 0.4.0 refuse `failIfExpired`. */
-const unknownDocument = ['GRAPHQL_VALIDATION_FAILED', 'OPERATION_NOT_ALLOWED'];
 
 /** Where a subscription starts: at `since`, or at the present, which only the server knows. */
 class StartPosition {
@@ -124,9 +117,8 @@ export class Subscriptions {
   messages<Body>(
     topics: Topics,
     options: SubscribeOptions,
-    recover?: Recover<LiveMessage>,
   ): Subscription<LiveMessage<Body>> {
-    return this.follow({ ...messageFeed, recover }, topics, options) as Subscription<LiveMessage<Body>>;
+    return this.follow(messageFeed, topics, options) as Subscription<LiveMessage<Body>>;
   }
 
   erasures(topics: Topics, options: Omit<SubscribeOptions, 'filter'>): Subscription<Erasure> {
@@ -198,7 +190,7 @@ export class Subscriptions {
   }
 
   async *#resumed<Event extends Resumable, Item>(
-    { queries, itemOf, recover }: Feed<Event, Item>,
+    { queries, itemOf }: Feed<Event, Item>,
     { since, newestPerKey, topics, filter, failIfExpired }: FeedVariables,
     signal: AbortSignal,
   ): AsyncGenerator<readonly Item[], void> {
@@ -209,18 +201,11 @@ export class Subscriptions {
     };
     let wasRefused = false;
     let isChecked = failIfExpired;
-    let recovery: typeof recover;
     for (let attempt = 0; ; ) {
       try {
         // Servers confirm a subscription before they ask a node, if at all. Without this read, each retry would count as the end of the outage.
         if (wasRefused) await this.#endOf(anyTopicOf(topics), undefined, signal);
         wasRefused = false;
-        if (recovery) {
-          const [items, token] = await recovery(signal);
-          recovery = undefined;
-          since = token;
-          yield items;
-        }
         const stream = this.#streams.read<{ event: Event }>(
           isChecked ? failingIfExpired(query) : query,
           { ...variables, newestPerKey, since },
@@ -235,12 +220,11 @@ export class Subscriptions {
         }
       } catch (error) {
         if (signal.aborted || !(error instanceof GrapevineError)) throw error;
-        const isOldServer: boolean | undefined = isChecked && unknownDocument.includes(error.code);
+        const isOldServer: boolean | undefined = isChecked && unknownDocumentCodes.includes(error.code);
         isChecked = failIfExpired && !isOldServer;
         if (isOldServer) continue;
-        if (recover && error.code === 'HISTORY_EXPIRED') recovery = recover;
-        else if (error.retryable) connection.fails(signal, error);
-        else throw error;
+        if (!error.retryable) throw error;
+        connection.fails(signal, error);
         wasRefused = error.code !== 'CONNECTION_FAILED';
         await (wasRefused ? pause(pauseMs(attempt++, error), signal) : this.#streams.reconnected(signal));
       }

@@ -1,30 +1,57 @@
+import type { GrapevineError } from '../client-error.ts';
 import type { Message } from '../message.ts';
+import { pause, pauseMs } from '../transport/retry.ts';
+import { endedBy } from '../transport/when-aborted.ts';
+import type { MessageCopies } from './expirations.ts';
+import { keepTrying } from './keep-trying.ts';
+import { merged } from './merged.ts';
 import type { Page, PageOptions } from './pages.ts';
-import type { LiveMessage, Subscriptions } from './subscriptions.ts';
+import type { Erasure, LiveMessage, SubscribeOptions } from './subscriptions.ts';
 
-/** Messages by key, and a place before which there is nothing that they lack. */
-type Snapshot<Body> = readonly [messages: Map<string, Message<Body>>, since: string];
-type ReadSnapshot<Body> = (signal: AbortSignal) => Promise<Snapshot<Body>>;
+/** Erased keys that are read one by one. After more of them, the whole state is read, which takes fewer requests. */
+const maxKeyReads = 10;
+/** Milliseconds for each key by which a read of the whole state is put off: at most five requests a second. */
+const pausePerKeyMs = 2;
+
+/** A state as plain data, for example to pass it from a server to a page. */
+export interface StateSnapshot<Body = unknown> {
+  readonly messages: readonly Message<Body>[];
+  /** The messages lack nothing that this token covers. */
+  readonly consistencyToken: string;
+}
+
+export interface StateOptions<Body = unknown> {
+  /** Continues from the `snapshot()` of an earlier state, instead of reading the topic. */
+  readonly snapshot?: StateSnapshot<Body> | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** The calls of a client for one topic. */
+export interface StateSource<Body> {
+  readonly page: (options: PageOptions) => Promise<Page<Body>>;
+  readonly messages: (options: SubscribeOptions) => AsyncIterator<LiveMessage<Body>, void>;
+  readonly erasures: (options: SubscribeOptions) => AsyncIterator<Erasure, void>;
+  readonly expirations: (copies: MessageCopies, options: SubscribeOptions) => AsyncIterator<readonly string[], void>;
+  /** Aborted when the client is closed. */
+  readonly closing: AbortSignal;
+}
 
 /** The state of a topic: the newest message of each key, without keys that ended. */
 export class TopicState<Body = unknown> {
-  readonly #topic: string;
-  readonly #subscriptions: Subscriptions;
+  readonly #source: StateSource<Body>;
   readonly #messages: Map<string, Message<Body>>;
-  readonly #read: ReadSnapshot<Body>;
+  /** The token of the last read of the whole state. */
+  #readAt: string;
+  /** Where the subscriptions to messages and to erasures continue. */
   #since: string;
+  #erasedSince: string;
+  /** Whether only a read of the whole state can tell what has changed. */
+  #isStale = false;
 
-  constructor(
-    topic: string,
-    subscriptions: Subscriptions,
-    [messages, since]: Snapshot<Body>,
-    read: ReadSnapshot<Body>,
-  ) {
-    this.#topic = topic;
-    this.#subscriptions = subscriptions;
-    this.#messages = messages;
-    this.#read = read;
-    this.#since = since;
+  constructor(source: StateSource<Body>, { messages, consistencyToken }: StateSnapshot<Body>) {
+    this.#source = source;
+    this.#messages = byKey(messages);
+    this.#readAt = this.#since = this.#erasedSince = consistencyToken;
   }
 
   /** By key. The loop over `changes` keeps it up to date. */
@@ -32,49 +59,128 @@ export class TopicState<Body = unknown> {
     return this.#messages;
   }
 
+  /** The state as plain data, for the option `snapshot` of `state`, or `initial` of `useTopicState`. */
+  snapshot(): StateSnapshot<Body> {
+    return { messages: [...this.#messages.values()], consistencyToken: this.#readAt };
+  }
+
   /**
-   * The changes since the state was read, or since the last call ended. Each is already in `messages`. A message with `endsKey` has removed its
-   * key. Reconnects by itself, and ends with the loop or with `signal`.
-   * If changes have expired meanwhile, it reads the state again and yields the differences. A key that is gone then
-   * comes as its last message, with `endsKey` and an empty body.
+   * The changes since the state was read, or since the last call ended. Each is already in `messages`. A message with
+   * `endsKey` has removed its key. Reconnects by itself, and ends with the loop or with `signal`.
+   *
+   * If the newest message of a key is erased, the previous one comes again. A key of which no message is left, after an
+   * erasure or by retention, comes as its last message with `endsKey` and an empty body.
    */
   async *changes({ signal }: { readonly signal?: AbortSignal } = {}): AsyncGenerator<LiveMessage<Body>, void> {
-    const options = { since: this.#since, signal, newestPerKey: true, failIfExpired: true };
-    const recover = (ended: AbortSignal) => this.#differences(ended);
-    for await (const message of this.#subscriptions.messages<Body>(this.#topic, options, recover)) {
-      this.#since = message.consistencyToken;
-      applyTo(this.#messages, message);
-      yield message;
+    const ended = endedBy(this.#source.closing, signal);
+    try {
+      for (let attempt = 0; !ended.signal.aborted; ) {
+        try {
+          if (this.#isStale) yield* this.#readAgain(ended.signal);
+          for await (const change of this.#follow(endedBy(ended.signal))) {
+            attempt = 0;
+            yield change;
+          }
+        } catch (error) {
+          if ((error as Partial<GrapevineError> | undefined)?.code !== 'HISTORY_EXPIRED') throw error;
+          this.#isStale = true;
+          await pause(pauseMs(attempt++, error), ended.signal);
+        }
+      }
+    } catch (error) {
+      if (!ended.signal.aborted) throw error;
+    } finally {
+      ended.abort();
     }
   }
 
-  async #differences(signal: AbortSignal): Promise<[LiveMessage<Body>[], string]> {
-    const [messages, since] = await this.#read(signal);
-    const changes: Message<Body>[] = [];
-    for (const [key, { bytes: _bytes, ...last }] of this.#messages) {
-      if (!messages.has(key)) changes.push({ ...last, body: '' as Body, endsKey: true });
+  /** Ends with `run`, which it aborts some time after the state has become stale. */
+  async *#follow(run: AbortController): AsyncGenerator<LiveMessage<Body>, void> {
+    const { signal } = run;
+    const { messages, erasures, expirations } = this.#source;
+    const options = { signal, failIfExpired: true };
+    /** An erasure can overtake its message. */
+    const erased = new Set<string>();
+    const events = merged<LiveMessage<Body> | Erasure | readonly string[]>([
+      messages({ ...options, since: this.#since, newestPerKey: true }),
+      erasures({ ...options, since: this.#erasedSince }),
+      expirations(() => this.#messages.values(), { signal, since: this.#since }),
+    ]);
+    try {
+      for await (const event of events) {
+        if (!('id' in event)) {
+          const expired = new Set(event);
+          for (const one of this.#messages.values()) if (expired.has(one.id)) yield this.#apply(endOf(one));
+        } else if ('topic' in event) {
+          this.#since = event.consistencyToken;
+          if (!erased.has(event.id)) yield this.#apply(event);
+        } else {
+          const change = await this.#afterErasure(event.id, erased.add(event.id).size <= maxKeyReads, run);
+          this.#erasedSince = event.consistencyToken;
+          if (change !== undefined) yield this.#apply(change);
+        }
+      }
+    } catch (error) {
+      if (!signal.aborted) throw error;
+    } finally {
+      run.abort();
     }
-    for (const [key, message] of messages) if (this.#messages.get(key)?.id !== message.id) changes.push(message);
-    // Only the last one has the new place, so that a loop which ends before it loses nothing.
-    return [changes.map((one, i) => ({ ...one, consistencyToken: changes[i + 1] ? this.#since : since })), since];
+  }
+
+  /** Returns what takes the place of an erased message, if the state has it. */
+  async #afterErasure(id: string, mayRead: boolean, run: AbortController): Promise<Message<Body> | undefined> {
+    const { signal } = run;
+    const last = [...this.#messages.values()].find((message) => message.id === id);
+    if (last !== undefined && mayRead) {
+      const selection = { last: 1, newestPerKey: true, filter: { key: last.key }, signal };
+      return (await keepTrying(() => this.#source.page(selection), signal)).messages[0] ?? endOf(last);
+    }
+    // An erasure has no key. An unknown message may have ended one, or replaced a message that was therefore skipped.
+    if (!this.#isStale) {
+      const waitMs = pauseMs(1, undefined) + this.#messages.size * pausePerKeyMs;
+      pause(waitMs, signal).then(() => run.abort(), () => undefined);
+    }
+    this.#isStale = true;
+    return last && endOf(last);
+  }
+
+  /** Yields the differences. The tokens move after the last one, so that a loop which ends before it loses nothing. */
+  async *#readAgain(signal: AbortSignal): AsyncGenerator<LiveMessage<Body>, void> {
+    const { messages, consistencyToken } = await keepTrying(() => readState(this.#source.page, signal), signal);
+    const stored = byKey(messages);
+    for (const [key, last] of this.#messages) if (!stored.has(key)) yield this.#apply(endOf(last));
+    for (const [key, message] of stored) if (this.#messages.get(key)?.id !== message.id) yield this.#apply(message);
+    this.#readAt = this.#since = this.#erasedSince = consistencyToken;
+    this.#isStale = false;
+  }
+
+  #apply(message: Message<Body>): LiveMessage<Body> {
+    applyTo(this.#messages, message);
+    return { ...message, consistencyToken: this.#since };
   }
 }
 
-/** Reads all pages of a state. */
+/** Reads all pages of a state. A key that changes meanwhile can be listed twice. */
 export async function readState<Body>(
   readPage: (options: PageOptions) => Promise<Page<Body>>,
   signal: AbortSignal | undefined,
-): Promise<Snapshot<Body>> {
-  const selection = { first: 100, newestPerKey: true, ...(signal && { signal }) };
-  const messages = new Map<string, Message<Body>>();
+): Promise<StateSnapshot<Body>> {
+  const selection = { first: 100, newestPerKey: true, signal };
   let page = await readPage(selection);
   // What changes while the other pages are read can end keys of earlier ones.
-  const since = page.consistencyToken;
-  for (;;) {
-    for (const message of page.messages) applyTo(messages, message);
-    if (!page.hasNextPage || page.endCursor === undefined) return [messages, since];
+  const { consistencyToken } = page;
+  const messages = [...page.messages];
+  while (page.hasNextPage && page.endCursor !== undefined) {
     page = await readPage({ ...selection, after: page.endCursor });
+    messages.push(...page.messages);
   }
+  return { messages, consistencyToken };
+}
+
+function byKey<Body>(messages: readonly Message<Body>[]): Map<string, Message<Body>> {
+  const state = new Map<string, Message<Body>>();
+  for (const message of messages) applyTo(state, message);
+  return state;
 }
 
 /** Replaces the message with the same key. */
@@ -83,4 +189,8 @@ function applyTo<Body>(messages: Map<string, Message<Body>>, message: Message<Bo
   // The newest change comes last.
   messages.delete(message.key);
   if (!message.endsKey) messages.set(message.key, message);
+}
+
+function endOf<Body>({ bytes: _bytes, ...last }: Message<Body>): Message<Body> {
+  return { ...last, body: '' as Body, endsKey: true };
 }

@@ -272,8 +272,10 @@ export class ClusterClient implements Stoppable {
    * the nodes asked has all of them, or the caller may not erase them.
    */
   async erase(caller: Caller, request: RequestOf<'erase'>): Promise<ResponseOf<'erase'>> {
-    // Only an end user's erasure depends on other messages. The others also have to work at nodes of release 0.2.0, which reject the token.
-    const consistency = hasScope(caller.identity, 'messages:erase') ? undefined : request.consistency;
+    // Only an erasure of versions depends on other messages. The others also have to work at nodes of release 0.2.0,
+    // which reject the token.
+    const hasVersions = request.allVersions === true || !hasScope(caller.identity, 'messages:erase');
+    const consistency = hasVersions ? request.consistency : undefined;
     const erased = await this.find(caller, 'erase', { ...request, consistency }).finally(() => this.#wrote(undefined));
     if (erased !== undefined) return erased;
     const which = request.ids.length === 1 ? `message ${request.ids[0]}` : 'one of these messages';

@@ -14,9 +14,14 @@ import { publishRequestSchema } from './publish.ts';
 
 export const eraseRequestSchema = z.strictObject({
   ids: boundedList(hashSchema, 1, limits.idsPerRead),
+  /** Also erases all other messages with the key of the only id. Nodes before release 0.4.0 reject it. */
+  allVersions: z.literal(true).optional(),
   acks: publishRequestSchema.shape.acks,
   timeoutMs: publishRequestSchema.shape.timeoutMs,
 });
+/** Describes the option `allVersions` in the APIs. */
+export const allVersionsText =
+  'Also erase all other messages with the same key in the topic. With `messages:post`, the call is `FORBIDDEN` and erases nothing if another author has written one of them.';
 export const eraseResponseSchema = z.object({ heldBy: z.int().min(1), token: tokenSchema });
 
 export const topicSchema = z.object({

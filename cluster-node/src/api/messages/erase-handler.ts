@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Identity } from '@grapevine/shared/identity/identity.ts';
@@ -5,17 +6,33 @@ import { mayPost } from '@grapevine/shared/identity/publish-rules.ts';
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import type { NodeFacade } from '../../node-facade.ts';
 import { eraseVersions } from '../../storage/retention/version-eraser.ts';
-import { versionsBefore } from '../../storage/views/erased-versions.ts';
+import { type Versions, versionsBefore } from '../../storage/views/erased-versions.ts';
+import type { TopicPlace } from '../../storage/views/postings.ts';
+import { type KeyOfTopic, keyOfTopic } from '../../storage/views/state-records.ts';
 import type { Views } from '../../storage/views/views.ts';
 import type { Handlers } from '../dispatcher.ts';
 
+/** What a request erases. */
+interface Plan {
+  /** One record erases these, so they disappear together. */
+  readonly ids: readonly string[];
+  /** Versions that are erased before them, in parts. */
+  readonly inParts: readonly Versions[];
+  /** Versions that all nodes erase when they find them, because this node may lack some. */
+  readonly elsewhere: readonly Versions[];
+}
+
 /**
- * `messages:erase` erases exactly the messages that are named. `messages:post` erases the caller's own, with their earlier versions: otherwise the
- * previous one would return to the topic's state.
+ * `messages:erase` erases exactly the messages that are named. `messages:post` erases the caller's own, with their
+ * earlier versions: otherwise the previous one would return to the topic's state. With `allVersions`, both erase the
+ * whole history of the key, or nothing.
  */
 export function eraseHandler(service: NodeFacade): Handlers<'erase'> {
   return {
-    async erase({ ids, acks, timeoutMs }, { identity, response }) {
+    async erase({ ids, allVersions, acks, timeoutMs }, { identity, response }) {
+      if (allVersions && ids.length > 1) {
+        throw new GrapevineError('INVALID_ARGUMENT', `ids: found ${ids.length}, expected one with allVersions.`);
+      }
       const { views } = service;
       const asAuthor = ids.filter((id) => !mayEraseAny(views, identity, id));
       const refused = asAuthor.find((id) => !mayEraseOwn(views, identity, id));
@@ -27,13 +44,58 @@ export function eraseHandler(service: NodeFacade): Handlers<'erase'> {
       const own = asAuthor.flatMap((id) => views.message(id)?.entry ?? []);
       if (own.length > 0) requireRoom(views, subject);
       const earlier = own.flatMap((entry) => versionsBefore(entry) ?? []);
+      const ofKey = allVersions && (await planForKey(views, ids, subject, asAuthor.length === 0));
+      const plan = ofKey || { ids, inParts: earlier, elsewhere: earlier };
+      // A plan for a whole key has checked the room for all its parts.
+      const beforePart = ofKey ? () => undefined : () => requireRoom(views, subject);
       // The named messages come last: after a failure, a retry needs them to find the remaining versions.
-      for (const versions of earlier) await eraseVersions(service, versions, () => requireRoom(views, subject));
-      const { results, token, acknowledged } = await service.erase(subject, ids, { acks, timeoutMs }, earlier);
+      for (const versions of plan.inParts) await eraseVersions(service, versions, beforePart);
+      const concern = { acks, timeoutMs };
+      const { results, token, acknowledged } = await service.erase(subject, plan.ids, concern, plan.elsewhere);
       response.statusCode = acknowledged ? 201 : 202;
       return { heldBy: Math.min(...results.map((result) => result.heldBy)), token };
     },
   };
+}
+
+/** Returns undefined if the message has no key or is erased. Throws `FORBIDDEN` unless all versions can be erased. */
+async function planForKey(
+  views: Views,
+  [id = '']: readonly string[],
+  author: string,
+  ofAnyAuthor: boolean,
+): Promise<Plan | undefined> {
+  const named = views.message(id)?.entry;
+  if (named?.key === undefined) return undefined;
+  const key = keyOfTopic(named.topic, named.key);
+  const latest = views.earlierOfKey(key, undefined).take(limits.idsPerRead).toArray();
+  if (!ofAnyAuthor) await requireSoleAuthor(views, key, author);
+  const before = ({ hlc, origin, seq }: TopicPlace): Versions => ({ author, ofAnyAuthor, key, before: { hlc, origin, seq } });
+  const erased = latest.filter(({ entry }) => ofAnyAuthor || entry.author === author);
+  return {
+    ids: [...new Set([id, ...erased.map((version) => version.id)])],
+    inParts: [before(latest.at(-1)?.entry ?? named)],
+    elsewhere: [before(latest[0]?.entry ?? named)],
+  };
+}
+
+/**
+ * Throws `FORBIDDEN` if another author has written a version of the key, or `author` has no room to erase all of them.
+ * Messages that end the key have no text, so those of others may stay.
+ */
+async function requireSoleAuthor(views: Views, key: KeyOfTopic, author: string): Promise<void> {
+  let count = 0;
+  for (let before: TopicPlace | undefined; ; await nextTurn()) {
+    const part = views.earlierOfKey(key, before).take(limits.idsPerRead).toArray();
+    if (part.some(({ entry }) => entry.author !== author && entry.body?.length !== 0)) {
+      const detail = 'Another author has written a version of this message. Erasing it requires the scope messages:erase.';
+      throw new GrapevineError('FORBIDDEN', detail);
+    }
+    if (part.length < limits.idsPerRead) return;
+    count += part.length;
+    requireRoom(views, author, count);
+    before = part.at(-1)?.entry;
+  }
 }
 
 /** If retention has erased a message, its topic is unknown, so only callers with access to all topics can erase it. */
@@ -51,10 +113,14 @@ function mayEraseOwn(views: Views, identity: Identity, id: string): boolean {
   return stored === undefined || stored.entry.author === identity.subject;
 }
 
-/** Throws `FORBIDDEN` at a limit. Requests that run at the same time, or at several nodes, can exceed a limit by one part each. */
-function requireRoom(views: Views, author: string): void {
+/**
+ * Throws `FORBIDDEN` at a limit, or if `more` erasures would reach it. Requests that run at the same time, or at
+ * several nodes, can exceed a limit.
+ */
+function requireRoom(views: Views, author: string, more = 0): void {
   const { all, own } = views.erasedCounts(author);
-  if (own < limits.erasedByEndUser && all < limits.erasedForEndUsers) return;
-  const reason = own < limits.erasedByEndUser ? `The cluster has erased ${all}` : `This principal has erased ${own}`;
+  const hasOwnRoom = own + more < limits.erasedByEndUser;
+  if (hasOwnRoom && all + more < limits.erasedForEndUsers) return;
+  const reason = hasOwnRoom ? `The cluster has erased ${all}` : `This principal has erased ${own}`;
   throw new GrapevineError('FORBIDDEN', `${reason} messages. Erasing more requires the scope messages:erase.`);
 }

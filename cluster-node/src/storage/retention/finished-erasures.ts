@@ -1,7 +1,7 @@
 import { erasuresTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import { repetitionsIn } from '../views/ended-repetitions.ts';
-import { type Versions, versionsIn } from '../views/erased-versions.ts';
+import { includesAuthor, type Versions, versionsIn } from '../views/erased-versions.ts';
 import { resultPlaces } from '../views/job-results.ts';
 import { erasedBy } from '../views/requested-erasures.ts';
 import { walkKey } from '../views/topic-state.ts';
@@ -40,7 +40,7 @@ function hasResults({ batch }: Slice, id: string): boolean {
   return newest !== undefined;
 }
 
-function mayHaveVersions(slice: Slice, { author, key, before }: Versions): boolean {
-  const earlier = walkKey(slice.batch, key, { forward: false, from: before });
-  return earlier.some((message, i) => i >= maxOthers || slice.entryAt(message)?.author === author);
+function mayHaveVersions(slice: Slice, versions: Versions): boolean {
+  const earlier = walkKey(slice.batch, versions.key, { forward: false, from: versions.before });
+  return earlier.some((message, i) => i >= maxOthers || includesAuthor(versions, slice.entryAt(message)?.author));
 }

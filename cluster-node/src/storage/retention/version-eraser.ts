@@ -4,7 +4,7 @@ import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import type { Logger } from 'pino';
 import { BackgroundTask } from '../../background-task.ts';
 import type { NodeFacade } from '../../node-facade.ts';
-import type { ErasedVersions, Versions } from '../views/erased-versions.ts';
+import { type ErasedVersions, includesAuthor, type Versions } from '../views/erased-versions.ts';
 import type { TopicPlace } from '../views/postings.ts';
 
 type Node = Pick<NodeFacade, 'views' | 'erase'>;
@@ -26,14 +26,14 @@ export async function eraseVersions(node: Node, versions: Versions, beforePart: 
   while (before !== undefined) {
     beforePart();
     const part = node.views.earlierOfKey(key, before).take(limits.idsPerRead).toArray();
-    const own = part.filter(({ entry }) => entry.author === author).map(({ id }) => id);
-    await (own.length === 0 ? nextTurn() : node.erase(author, own, { acks: 1, timeoutMs: 0 }));
+    const ids = part.filter(({ entry }) => includesAuthor(versions, entry.author)).map(({ id }) => id);
+    await (ids.length === 0 ? nextTurn() : node.erase(author, ids, { acks: 1, timeoutMs: 0 }));
     before = part.at(-1)?.entry;
   }
 }
 
 /**
- * Erases versions that the node which accepted an end user's erasure did not have. It writes ordinary erasures, so subscribers are told, and
+ * Erases versions that the node which accepted their erasure did not have. It writes ordinary erasures, so subscribers are told, and
  * nodes of release 0.2.0 follow. Several nodes may write the same ones, which does no harm.
  */
 export class VersionEraser implements Stoppable {

@@ -1,6 +1,6 @@
 /**
- * An end user erases a message with its earlier versions, and some of them may be on other nodes only. So a record describes them. These records
- * are in the topic of the erasures, where release 0.2.0 skips them as an unknown version.
+ * A message can be erased with its earlier versions, and some of them may be on other nodes only. So a record describes
+ * them. These records are in the topic of the erasures, where earlier releases skip the kinds that they do not know.
  */
 import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/log/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
@@ -15,11 +15,16 @@ import { type KeyOfTopic, keyHashBytes, keyOfTopic } from './state-records.ts';
 import { walkKey } from './topic-state.ts';
 
 /** Records that erase messages have 1 in this place, and those of ended repetitions 2. */
-const kind = 3;
+const ownKind = 3;
+/** For the versions of all authors. Release 0.3.0 does not know it. */
+const anyAuthorKind = 4;
 
-/** The messages of an author that have one key and come before a place. */
+/** The messages that have one key and come before a place. */
 export interface Versions {
+  /** The principal that erases them. */
   readonly author: string;
+  /** Otherwise, only the messages of `author` are meant. */
+  readonly ofAnyAuthor?: boolean;
   readonly key: KeyOfTopic;
   readonly before: TopicPlace;
 }
@@ -29,12 +34,17 @@ export function versionsBefore({ author, topic, key, hlc, origin, seq }: LocalEn
   return key === undefined ? undefined : { author, key: keyOfTopic(topic, key), before: { hlc, origin, seq } };
 }
 
-/** Its body is `0xff · 3 · hlc u64 · origin 16 · seq u48 · hash of the key 16 · topic`. */
-export function versionsRecord({ author, key, before }: Versions): EntryDraft {
+/** Whether `versions` include the messages that `author` has written. */
+export function includesAuthor(versions: Versions, author: string | undefined): boolean {
+  return versions.ofAnyAuthor === true || versions.author === author;
+}
+
+/** Its body is `0xff · 3 or 4 · hlc u64 · origin 16 · seq u48 · hash of the key 16 · topic`. */
+export function versionsRecord({ author, ofAnyAuthor, key, before }: Versions): EntryDraft {
   const topic = new TextEncoder().encode(key.topic);
   const writer = new ByteWriter(16 + originLength + keyHashBytes + topic.length);
   writer.u8(recordMark);
-  writer.u8(kind);
+  writer.u8(ofAnyAuthor ? anyAuthorKind : ownKind);
   writer.u64(before.hlc);
   writer.hex(before.origin);
   writer.u48(before.seq);
@@ -45,23 +55,25 @@ export function versionsRecord({ author, key, before }: Versions): EntryDraft {
 
 /** Returns undefined if the entry is not such a record. */
 export function versionsIn({ topic, author, body }: LocalEntry): Versions | undefined {
-  if (topic !== erasuresTopic || body?.[0] !== recordMark || body[1] !== kind) return undefined;
+  if (topic !== erasuresTopic || body?.[0] !== recordMark) return undefined;
+  const ofAnyAuthor = body[1] === anyAuthorKind;
+  if (!ofAnyAuthor && body[1] !== ownKind) return undefined;
   const reader = new ByteReader(body.subarray(2));
   const before = { hlc: reader.u64(), origin: toHex(reader.bytes(originLength)), seq: reader.u48() };
   const hash = Uint8Array.from(reader.bytes(keyHashBytes));
-  return { author, key: { hash, topic: reader.utf8(reader.remaining) }, before };
+  return { author, ...(ofAnyAuthor && { ofAnyAuthor }), key: { hash, topic: reader.utf8(reader.remaining) }, before };
 }
 
-/** The versions that end users have erased. It notices those that this node still has, and `VersionEraser` erases them. */
+/** The versions that were erased. It notices those that this node still has, and `VersionEraser` erases them. */
 export class ErasedVersions {
   /** Versions of which this node may have some, by `nameOf`. */
   readonly due = new Map<string, Versions>();
   /** Called when versions became due. */
   onDue: () => void = () => {};
   readonly #reader: KeyValueReader;
-  /** The last place before which versions were erased, by `nameOf`. Each belongs to an erased message, and those of end users have a limit. */
-  readonly #places = new Map<string, TopicPlace>();
-  /** Of all these places. */
+  /** The erased versions that reach furthest, by `nameOf`. Each belongs to an erased message, and those of end users have a limit. */
+  readonly #furthest = new Map<string, Versions>();
+  /** Of the places before which they lie. */
   #newestHlc = -1n;
 
   constructor(reader: KeyValueReader) {
@@ -74,9 +86,9 @@ export class ErasedVersions {
     if (versions === undefined) return;
     const { before } = versions;
     const name = nameOf(versions);
-    const known = this.#places.get(name);
-    if (known !== undefined && compareMessages(known, before) > 0) return;
-    this.#places.set(name, before);
+    const known = this.#furthest.get(name);
+    if (known !== undefined && compareMessages(known.before, before) > 0) return;
+    this.#furthest.set(name, versions);
     if (before.hlc > this.#newestHlc) this.#newestHlc = before.hlc;
     this.#check(versions);
   }
@@ -85,8 +97,8 @@ export class ErasedVersions {
   forget(records: readonly LocalEntry[]): void {
     for (const versions of records.flatMap((record) => versionsIn(record) ?? [])) {
       const name = nameOf(versions);
-      const known = this.#places.get(name);
-      if (known !== undefined && compareMessages(known, versions.before) <= 0) this.#places.delete(name);
+      const known = this.#furthest.get(name);
+      if (known !== undefined && compareMessages(known.before, versions.before) <= 0) this.#furthest.delete(name);
     }
   }
 
@@ -98,8 +110,10 @@ export class ErasedVersions {
       // Nearly all messages are newer than every erased one, and need no hash of their key.
       const versions = entry.hlc <= this.#newestHlc ? versionsBefore(entry) : undefined;
       if (versions === undefined) continue;
-      const before = this.#places.get(nameOf(versions));
-      if (before !== undefined) this.#check({ ...versions, before });
+      for (const name of [nameOf(versions), nameOf({ ...versions, ofAnyAuthor: true })]) {
+        const erased = this.#furthest.get(name);
+        if (erased !== undefined) this.#check(erased);
+      }
     }
   }
 
@@ -113,6 +127,6 @@ export class ErasedVersions {
 }
 
 /** Topics contain no spaces. */
-function nameOf({ author, key }: Versions): string {
-  return `${toHex(key.hash)}${key.topic} ${author}`;
+function nameOf({ author, ofAnyAuthor, key }: Versions): string {
+  return `${toHex(key.hash)}${key.topic}${ofAnyAuthor ? '' : ` ${author}`}`;
 }

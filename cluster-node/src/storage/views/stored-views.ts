@@ -159,7 +159,7 @@ export class StoredViews implements Views {
       .toArray();
   }
 
-  *earlierOfKey(key: KeyOfTopic, before: TopicPlace): Generator<StoredEntry> {
+  *earlierOfKey(key: KeyOfTopic, before: TopicPlace | undefined): Generator<StoredEntry> {
     for (const { origin, firstSeq, seq } of walkKey(this.#reader, key, { forward: false, from: before })) {
       const stored = this.readable(origin, firstSeq, seq);
       if (stored !== undefined) yield stored;

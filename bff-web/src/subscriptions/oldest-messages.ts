@@ -1,0 +1,161 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
+import type { ClusterClient } from '@grapevine/shared/cluster-client/cluster-client.ts';
+import type { TopicChanges, TopicState } from '@grapevine/shared/cluster-client/topic-changes.ts';
+import { decodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import type { Identity } from '@grapevine/shared/identity/identity.ts';
+import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
+import { hlcHexMs } from '@grapevine/shared/log/hlc.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import { isEndUser } from '@grapevine/shared/shares/end-user.ts';
+import type { Shares } from '@grapevine/shared/shares/shares.ts';
+
+/** Time between two rounds, in milliseconds. Nodes erase expired messages once a second. */
+const roundMs = 1_000;
+/** Reads in one round, and how many run at a time. After a change of node, all topics are due at once. */
+const readsPerRound = 500;
+const concurrentReads = 4;
+/**
+ * A topic that changes is read again after this part of the age of its oldest message, and at least once a minute. Most
+ * changes are publishes, and the body of an old message may have to come from the archive.
+ */
+const pausePerAge = 1 / 20;
+const maxPauseMs = 60_000;
+
+/** The oldest message of a topic. Both members are null if it has none. */
+export interface OldestMessage {
+  readonly id: string | null;
+  readonly createdAtMs: number | null;
+}
+
+const none: OldestMessage = { id: null, createdAtMs: null };
+
+interface Watch {
+  /** Undefined until it has been read. */
+  oldest: OldestMessage | undefined;
+  /** The topic at the time of that read. */
+  state: Omit<TopicState, 'writes'> | undefined;
+  notBeforeMs: number;
+  /** Each subscription has one. */
+  readonly listeners: Set<() => void>;
+}
+
+export interface OldestMessagesParts {
+  readonly cluster: Pick<ClusterClient, 'messages' | 'writes'>;
+  readonly changes: Pick<TopicChanges, 'stands'>;
+  readonly shares: Pick<Shares, 'subscribe'>;
+  readonly clock: Clock;
+}
+
+/**
+ * Tells subscribers where topics begin, so that they can drop their copies of expired messages. All subscribers of a
+ * topic share one read, which is repeated only after the topic has changed.
+ */
+export class OldestMessages {
+  readonly #parts: OldestMessagesParts;
+  readonly #reader: Identity;
+  /** By topic. The one that was read last comes last. */
+  readonly #watches = new Map<string, Watch>();
+  #isRunning = false;
+
+  /** `name` is the principal as which topics are read. */
+  constructor(parts: OldestMessagesParts, name: string) {
+    this.#parts = parts;
+    this.#reader = { subject: name, scopes: ['messages:read'] };
+  }
+
+  /**
+   * The oldest message of a topic, and then each other one. A slow consumer gets only the latest. A topic that the
+   * caller may not read has none. Throws `RATE_LIMITED` if an end user has too many subscriptions.
+   */
+  follow({ identity, signal }: Caller, topic: string): AsyncIterableIterator<OldestMessage, undefined> {
+    const release = isEndUser(identity) ? this.#parts.shares.subscribe(identity.subject) : undefined;
+    const watch = topicAccess(identity, 'messages:read').allows(topic) ? this.#watchOf(topic) : newWatch(none);
+    let sent: OldestMessage | undefined;
+    let wake = (): void => undefined;
+    const listener = (): void => wake();
+    const end = (): void => {
+      if (!watch.listeners.delete(listener)) return;
+      if (watch.listeners.size === 0 && this.#watches.get(topic) === watch) this.#watches.delete(topic);
+      signal?.removeEventListener('abort', end);
+      release?.();
+      wake();
+    };
+    watch.listeners.add(listener);
+    signal?.addEventListener('abort', end);
+    if (signal?.aborted === true) end();
+    return {
+      [Symbol.asyncIterator]() {
+        return this;
+      },
+      async next() {
+        while (watch.listeners.has(listener)) {
+          const { oldest } = watch;
+          if (oldest !== undefined && oldest.id !== sent?.id) {
+            sent = oldest;
+            return { done: false, value: oldest };
+          }
+          await new Promise<void>((resolve) => {
+            wake = resolve;
+          });
+        }
+        return { done: true, value: undefined };
+      },
+      async return() {
+        end();
+        return { done: true, value: undefined };
+      },
+    };
+  }
+
+  #watchOf(topic: string): Watch {
+    const watch = this.#watches.getOrInsertComputed(topic, () => newWatch(undefined));
+    if (!this.#isRunning) void this.#run();
+    return watch;
+  }
+
+  async #run(): Promise<void> {
+    this.#isRunning = true;
+    while (this.#watches.size > 0) {
+      const due = this.#watches.entries().filter(([, watch]) => this.#isDue(watch));
+      const round = due.take(readsPerRound).toArray().values();
+      const readAll = async (): Promise<void> => {
+        for (const [topic, watch] of round) await this.#read(topic, watch);
+      };
+      await Promise.all(Array.from({ length: concurrentReads }, readAll));
+      await delay(roundMs, undefined, { ref: false });
+    }
+    this.#isRunning = false;
+  }
+
+  #isDue({ state, notBeforeMs }: Watch): boolean {
+    const { changes, cluster, clock } = this.#parts;
+    // The node reports this service's own writes like all others, and soon enough.
+    const stands = state !== undefined && changes.stands({ ...state, writes: cluster.writes });
+    return !stands && clock.monotonicMs() >= notBeforeMs;
+  }
+
+  async #read(topic: string, watch: Watch): Promise<void> {
+    const { cluster, clock } = this.#parts;
+    if (this.#watches.get(topic) !== watch) return;
+    this.#watches.delete(topic);
+    this.#watches.set(topic, watch);
+    try {
+      const page = await cluster.messages({ identity: this.#reader }, topic, { limit: 1, direction: 'forward' });
+      const [first] = page.items;
+      watch.oldest = first === undefined ? none : { id: first.id, createdAtMs: hlcHexMs(first.hlc) };
+      watch.state = { topic, digest: page.topic.digest, vector: decodeToken(page.token) };
+    } catch (error) {
+      // A later round tries again. Subscribers learn of outages from their subscriptions to messages.
+      if (!(error instanceof GrapevineError)) throw error;
+    }
+    const ageMs = clock.wallMs() - (watch.oldest?.createdAtMs ?? Number.POSITIVE_INFINITY);
+    watch.notBeforeMs = clock.monotonicMs() + Math.min(maxPauseMs, Math.max(0, ageMs * pausePerAge));
+    for (const listener of watch.listeners) listener();
+  }
+}
+
+function newWatch(oldest: OldestMessage | undefined): Watch {
+  return { oldest, state: undefined, notBeforeMs: 0, listeners: new Set() };
+}

@@ -1,0 +1,80 @@
+import type { Grapevine, GrapevineError, Outbox } from '../connect.ts';
+import { type CreateModel, type Live, Store } from './store.ts';
+import { WaitingWrites } from './waiting-writes.ts';
+
+/** The errors with which a client fails whose user has left. */
+const userIsGone = ['UNAUTHENTICATED', 'SIGNED_OUT', 'REVOKED'];
+
+/** The kind of a store and its arguments, such as `['state', 'cards']`. */
+export type StoreName = readonly unknown[];
+
+/**
+ * The stores of a provider, by name. A store exists only while a mounted component uses it. Rendering creates none, so a
+ * server opens no connection and keeps nothing between requests.
+ */
+export class Stores {
+  readonly client: Grapevine;
+  readonly writes: WaitingWrites;
+  readonly #stores = new Map<string, Store<unknown>>();
+  #permissions: object | undefined = {};
+
+  constructor(client: Grapevine, outbox: Outbox | undefined) {
+    this.client = client;
+    this.writes = new WaitingWrites(client, outbox);
+  }
+
+  /** Another object after each change of the client's permissions. Undefined while the client's user is gone. */
+  get permissions(): object | undefined {
+    return this.#permissions;
+  }
+
+  /** Follows the client's token and the outbox, until the returned function is called. */
+  start(): () => void {
+    const stopWrites = this.writes.start();
+    const stopToken = this.client.watchToken(() => void this.#readAgain());
+    return () => {
+      stopWrites();
+      stopToken();
+    };
+  }
+
+  /** What a store shows; undefined if no component uses it. */
+  live<Value>(name: StoreName): Live<Value> | undefined {
+    return this.#stores.get(JSON.stringify(name))?.live as Live<Value> | undefined;
+  }
+
+  /** Calls `listener` after each change of a store, which it creates if necessary. Returns a function that ends this. */
+  subscribe<Value>(name: StoreName, create: CreateModel<Value>, listener: () => void): () => void {
+    const key = JSON.stringify(name);
+    const store = this.#stores.get(key) ?? new Store<unknown>(create);
+    this.#stores.set(key, store);
+    // Mounting a component again is how an application retries.
+    if (store.listeners.size === 0 && store.live.error !== undefined) store.readAgain();
+    store.listeners.add(listener);
+    return () => {
+      store.listeners.delete(listener);
+      // The next component may subscribe in the same turn, as in StrictMode or on the next page.
+      setTimeout(() => {
+        if (store.listeners.size > 0 || this.#stores.get(key) !== store) return;
+        this.#stores.delete(key);
+        store.close();
+      });
+    };
+  }
+
+  async #readAgain(): Promise<void> {
+    const permissions = {};
+    this.#permissions = permissions;
+    this.writes.show();
+    for (const store of this.#stores.values()) store.readAgain();
+    try {
+      // The client reports the same when its user has left. Any call tells the two apart.
+      await this.client.count('-');
+    } catch (error) {
+      if (permissions !== this.#permissions || !userIsGone.includes((error as GrapevineError).code)) return;
+      this.#permissions = undefined;
+      this.writes.hide();
+      for (const store of this.#stores.values()) store.reset();
+    }
+  }
+}

@@ -1,0 +1,159 @@
+import type { Grapevine, Outbox, OutboxChange, PublishOptions, UnsentMessage } from '../connect.ts';
+import { draftOf, isBlob, randomKey, readDraft, unsentFrom } from '../message.ts';
+import { InOrder } from './in-order.ts';
+import { type WaitingMessage, writeHeader } from './message-list.ts';
+
+/** A user does not look through more, and each can be as large as a picture. */
+const maxRefused = 100;
+/** Time between two looks into an outbox that has messages, in milliseconds. It does not report what other tabs send. */
+const recheckMs = 5_000;
+
+export type WriteOptions = Pick<PublishOptions, 'headers' | 'contentType'>;
+
+/** A write has begun or ended. `dismissed`: it was refused, and the user has seen that. */
+export interface WriteChange {
+  readonly state: OutboxChange['state'] | 'dismissed';
+  readonly message: UnsentMessage;
+}
+
+/**
+ * The writes of all hooks of a provider that are not stored yet, and those that the outbox has found refused. They
+ * outlast the stores, because the user may leave a topic and come back.
+ */
+export class WaitingWrites {
+  readonly #client: Grapevine;
+  readonly #outbox: Outbox | undefined;
+  readonly #order = new InOrder();
+  readonly #listeners = new Set<(change: WriteChange) => void>();
+  /** By idempotency key, oldest first. */
+  readonly #waiting = new Map<string, UnsentMessage>();
+  /** The idempotency keys of writes that are on their way into the outbox. */
+  readonly #storing = new Set<string>();
+  #refused: readonly WaitingMessage[] = [];
+  /** While the outbox is being read, the idempotency keys of the writes that have changed meanwhile. */
+  #changedMeanwhile: Set<string> | undefined;
+  #recheck: ReturnType<typeof setTimeout> | undefined;
+  #isStarted = false;
+  #isHidden = false;
+
+  constructor(client: Grapevine, outbox: Outbox | undefined) {
+    this.#client = client;
+    this.#outbox = outbox;
+  }
+
+  /** Oldest first. */
+  waitingIn(topic: string): UnsentMessage[] {
+    return [...this.#waiting.values()].filter((write) => write.topic === topic);
+  }
+
+  /** Oldest first. */
+  refusedIn(topic: string): WaitingMessage[] {
+    return this.#refused.filter((write) => write.topic === topic);
+  }
+
+  readonly dismiss = (refused: WaitingMessage): void => {
+    this.#refused = this.#refused.filter((write) => write !== refused);
+    this.#report({ state: 'dismissed', message: refused });
+  };
+
+  /** Returns a function that ends the calls of `listener`. */
+  watch(listener: (change: WriteChange) => void): () => void {
+    this.#listeners.add(listener);
+    void this.#readOutbox();
+    return () => void this.#listeners.delete(listener);
+  }
+
+  /** Follows the outbox, until the returned function is called. */
+  start(): () => void {
+    this.#isStarted = true;
+    const stop = this.#outbox?.watch((change) => this.#takeFromOutbox(change));
+    return () => {
+      this.#isStarted = false;
+      clearTimeout(this.#recheck);
+      this.#recheck = undefined;
+      stop?.();
+    };
+  }
+
+  /** Forgets all writes, because their author has left. Those in the outbox stay there. */
+  hide(): void {
+    this.#isHidden = true;
+    this.#waiting.clear();
+    this.#refused = [];
+  }
+
+  /** Undoes `hide` for the writes in the outbox. */
+  show(): void {
+    this.#isHidden = false;
+    void this.#readOutbox();
+  }
+
+  /** Resolves when the write is in the outbox, or without one, when it is stored. It is shown until this rejects. */
+  async publish(topic: string, key: string, body: unknown, given: WriteOptions): Promise<void> {
+    const outbox = this.#outbox;
+    const idempotencyKey = randomKey();
+    const options = { ...given, key, idempotencyKey, headers: { ...given.headers, [writeHeader]: idempotencyKey } };
+    // The outbox keeps a `Blob` in its place while it is read, and then reports it.
+    if (outbox !== undefined && isBlob(body)) return outbox.publish(topic, body, options);
+    const message = unsentFrom(isBlob(body) ? await readDraft(topic, body, options) : draftOf(topic, body, options));
+    this.#storing.add(idempotencyKey);
+    this.#apply({ state: 'waiting', message });
+    try {
+      if (outbox !== undefined) return await outbox.publish(topic, body, options);
+      await this.#order.run(`${topic} ${key}`, () => this.#client.publish(topic, body, options));
+      this.#apply({ state: 'sent', message });
+    } catch (error) {
+      this.#apply({ state: 'refused', message });
+      throw error;
+    } finally {
+      this.#storing.delete(idempotencyKey);
+    }
+  }
+
+  #takeFromOutbox({ state, message, error }: OutboxChange): void {
+    if (this.#isHidden || message.headers[writeHeader] !== message.idempotencyKey) return;
+    if (state === 'refused') this.#refused = [...this.#refused, { ...message, error }].slice(-maxRefused);
+    this.#apply({ state, message });
+  }
+
+  #apply(change: WriteChange): void {
+    const { state, message } = change;
+    const { idempotencyKey } = message;
+    this.#changedMeanwhile?.add(idempotencyKey);
+    if (state !== 'waiting') this.#waiting.delete(idempotencyKey);
+    else if (this.#isHidden || this.#waiting.has(idempotencyKey)) return;
+    else this.#waiting.set(idempotencyKey, message);
+    this.#report(change);
+    this.#recheckLater();
+  }
+
+  #report(change: WriteChange): void {
+    for (const listener of this.#listeners) listener(change);
+  }
+
+  /** Finds the writes that an earlier page or another tab has stored or sent. */
+  async #readOutbox(): Promise<void> {
+    if (this.#outbox === undefined || this.#changedMeanwhile !== undefined) return;
+    const changed = new Set(this.#storing);
+    this.#changedMeanwhile = changed;
+    // Without a storage or a user, nothing is known. Writes then fail with the reason.
+    const stored = await this.#outbox.waiting().catch(() => undefined);
+    this.#changedMeanwhile = undefined;
+    const keys = new Set(stored?.map(({ idempotencyKey }) => idempotencyKey));
+    for (const [key, message] of this.#waiting) {
+      if (stored !== undefined && !keys.has(key) && !changed.has(key)) this.#apply({ state: 'sent', message });
+    }
+    for (const message of stored ?? []) {
+      if (!changed.has(message.idempotencyKey)) this.#takeFromOutbox({ state: 'waiting', message, error: undefined });
+    }
+    this.#recheckLater();
+  }
+
+  #recheckLater(): void {
+    if (!this.#isStarted || this.#outbox === undefined || this.#waiting.size === 0) return;
+    this.#recheck ??= setTimeout(() => {
+      this.#recheck = undefined;
+      void this.#readOutbox();
+    }, recheckMs);
+  }
+}
