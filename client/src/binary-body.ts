@@ -12,6 +12,17 @@ export function toBase64(bytes: Uint8Array): string {
   return btoa(characters);
 }
 
+/** React Native's `Blob` lacks `arrayBuffer`: only a `FileReader` gets at its content. */
+export function readBlob(blob: Blob): Promise<ArrayBuffer> {
+  if (blob.arrayBuffer !== undefined) return blob.arrayBuffer();
+  return new Promise((resolve, reject) => {
+    const reader = new FileReader();
+    reader.onload = () => resolve(reader.result as ArrayBuffer);
+    reader.onerror = () => reject(reader.error);
+    reader.readAsArrayBuffer(blob);
+  });
+}
+
 /** Returns the bytes of a binary body. Undefined for text, also for text that claims to be base64 and is not. */
 export function bytesOf(body: string, headers: Readonly<Record<string, string>>): Uint8Array<ArrayBuffer> | undefined {
   if (headers[encodingHeader]?.toLowerCase() !== 'base64') return undefined;

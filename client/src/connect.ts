@@ -12,7 +12,8 @@
 import { requiring } from './reading/consistency.ts';
 import type { BodyFor, BodyOf, IfDeclared, JobPartOf } from './declared-types.ts';
 import type { JobStatus, NarrowedJobStatus } from './queues/job-status.ts';
-import { draftOf, isBlob, type Message, type PublishOptions, readDraft, type UnsentMessage } from './message.ts';
+import { isBlob } from './json-text.ts';
+import { draftOf, type Message, type PublishOptions, readDraft, type UnsentMessage } from './message.ts';
 import { type AddOptions, type GroupReport, type GroupSettings, Queue, type WorkOptions } from './queues/queue.ts';
 import { Api, type ApiOptions, type CallOptions } from './transport/api.ts';
 import { OwnReads } from './reading/own-reads.ts';

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { draftOf, messageFrom, readDraft } from './message.ts';
+import { installNativeClasses } from './native-classes.fixture.ts';
 
 test('values that JSON can represent are published as JSON', () => {
   const values = [
@@ -113,5 +114,16 @@ test('text has no bytes, even if it claims to be base64', () => {
   for (const draft of [{ body: 'aGk=' }, { body: 'not base64!', headers: encoded }]) {
     const message = read({ contentType: 'text/plain', ...draft });
     assert.deepEqual([message.body, 'bytes' in message], [draft.body, false]);
+  }
+});
+
+test("React Native's Blob and File are read by FileReader, whose failure is that of the call", async (t) => {
+  installNativeClasses(t);
+  for (const Kind of [Blob, File]) {
+    const blob = new Kind(['hi'], { type: 'image/png' });
+    const draft = await readDraft('files', blob, {});
+    assert.deepEqual([draft.body, draft.contentType, draft.headers], ['aGk=', 'image/png', encoded]);
+    blob.close();
+    await assert.rejects(readDraft('files', blob, {}), /closed/);
   }
 });

@@ -1,4 +1,5 @@
-import { bytesOf, encodingHeader, toBase64 } from './binary-body.ts';
+import { bytesOf, encodingHeader, readBlob, toBase64 } from './binary-body.ts';
+import { isBlob, jsonText, kindOf } from './json-text.ts';
 
 /** A message as readers get it. */
 export interface Message<Body = unknown> {
@@ -76,11 +77,7 @@ const optionNames = Object.keys({
 export async function readDraft(topic: string, body: unknown, options: PublishOptions): Promise<Draft> {
   if (!isBlob(body)) return draftOf(topic, body, options);
   const contentType = options.contentType ?? (body.type || octetStream);
-  return draftOf(topic, new Uint8Array(await body.arrayBuffer()), { ...options, contentType });
-}
-
-export function isBlob(body: unknown): body is Blob {
-  return ['Blob', 'File'].includes(kindOf(body));
+  return draftOf(topic, new Uint8Array(await readBlob(body)), { ...options, contentType });
 }
 
 /** Throws `TypeError` for options and bodies that cannot be sent. */
@@ -102,7 +99,7 @@ export function draftOf(topic: string, body: unknown, given: PublishOptions): Dr
   const headers = Object.keys(delivery).length === 0 ? {} : { headers: { ...options.headers, ...delivery } };
   const draft = { ...rest, ...headers, topic, idempotencyKey: options.idempotencyKey ?? randomKey() };
   if (typeof body === 'string') return { ...draft, body };
-  if (!isBytes(body, options)) return { contentType: json, ...draft, body: jsonOf(body) };
+  if (!isBytes(body, options)) return { contentType: json, ...draft, body: jsonText(body) };
   const encoding = { headers: { ...draft.headers, [encodingHeader]: 'base64' } };
   return { contentType: octetStream, ...draft, ...encoding, body: toBase64(body) };
 }
@@ -126,32 +123,6 @@ function requireTimes({ deliverAt, delayMs }: PublishOptions): void {
   if (delayMs !== undefined && Number.isNaN(Number(delayMs))) {
     throw new TypeError(`Expected a number of milliseconds as delayMs, found ${delayMs} (${kindOf(delayMs)}).`);
   }
-}
-
-/** Throws `TypeError` if the text would lack content of `body`. */
-function jsonOf(body: unknown): string {
-  const text = JSON.stringify(body);
-  if (text === undefined) throw notJson(body, '');
-  // A replacer takes several times as long, and most texts show that nothing was lost.
-  if (text.includes('{}') || text.includes('{"0":')) JSON.stringify(body, requireContent);
-  return text;
-}
-
-/** `JSON.stringify` makes `{}` of a promise, a `Map` or a file, and an object with a number for each byte of binary data. */
-function requireContent(name: string, value: unknown): unknown {
-  if (typeof value !== 'object' || Array.isArray(value) || kindOf(value) === 'Object') return value;
-  if (ArrayBuffer.isView(value) || JSON.stringify(value) === '{}') throw notJson(value, name);
-  return value;
-}
-
-export function notJson(value: unknown, name: string): TypeError {
-  const place = name === '' ? '' : ` in ${JSON.stringify(name)}`;
-  return new TypeError(`Expected a body that JSON can represent, found ${kindOf(value)}${place}.`);
-}
-
-/** Such as `Promise`. The same for objects of other windows. */
-export function kindOf(value: unknown): string {
-  return Object.prototype.toString.call(value).slice('[object '.length, -1);
 }
 
 /** A message as the APIs return it. */

@@ -1,5 +1,6 @@
 import { GrapevineError } from '../client-error.ts';
 import { documents } from '../documents.ts';
+import { jsonText } from '../json-text.ts';
 import { asSubscription } from '../reading/as-subscription.ts';
 import type { Subscription } from '../reading/subscriptions.ts';
 import { unlessAborted } from '../transport/retry.ts';
@@ -57,7 +58,7 @@ export function readSignals<Body>(
 
 /** Returns a copy of a value as JSON has it. Throws `TypeError` and `PAYLOAD_TOO_LARGE` here, instead of later on a connection that others share. */
 export function asJson(value: unknown): unknown {
-  const text = JSON.stringify(value) ?? 'null';
+  const text = jsonText(value ?? null);
   if (text.length <= maxJsonLength) return JSON.parse(text);
   throw new GrapevineError('PAYLOAD_TOO_LARGE', `A signal or state of ${text.length} characters of JSON is too large.`);
 }

@@ -1,5 +1,5 @@
 /** The results and the progress of jobs, as the API takes them: JSON of a limited size. */
-import { isBlob, kindOf, notJson } from '../message.ts';
+import { jsonText } from '../json-text.ts';
 import { JobRejected } from './job.ts';
 
 const maxResultBytes = 64 * 1024;
@@ -20,15 +20,8 @@ export function progressText(value: unknown): string {
 }
 
 function jsonOf(value: unknown, maxBytes: number): string {
-  const text: string | undefined = JSON.stringify(value, refuseBytes);
-  if (text === undefined) throw notJson(value, '');
+  const text = jsonText(value);
   const bytes = new TextEncoder().encode(text).length;
   if (bytes > maxBytes) throw new RangeError(`found ${bytes} bytes of JSON, expected at most ${maxBytes}`);
   return text;
-}
-
-/** `JSON.stringify` makes `{}` of a file, and an object with a number for each byte of a `Uint8Array`. */
-function refuseBytes(name: string, value: unknown): unknown {
-  if (ArrayBuffer.isView(value) || isBlob(value) || kindOf(value) === 'ArrayBuffer') throw notJson(value, name);
-  return value;
 }
