@@ -25,9 +25,13 @@ export function readBlob(blob: Blob): Promise<ArrayBuffer> {
 
 /** Returns the bytes of a binary body. Undefined for text, also for text that claims to be base64 and is not. */
 export function bytesOf(body: string, headers: Readonly<Record<string, string>>): Uint8Array<ArrayBuffer> | undefined {
-  if (headers[encodingHeader]?.toLowerCase() !== 'base64') return undefined;
+  return headers[encodingHeader]?.toLowerCase() === 'base64' ? fromBase64(body) : undefined;
+}
+
+/** Undefined for text that is not base64. */
+export function fromBase64(text: string): Uint8Array<ArrayBuffer> | undefined {
   try {
-    const characters = atob(body);
+    const characters = atob(text);
     return new Uint8Array(characters.length).map((_, i) => characters.charCodeAt(i));
   } catch {
     return undefined;

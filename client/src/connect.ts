@@ -167,7 +167,7 @@ export class Grapevine {
   readonly #closing = new AbortController();
 
   constructor(options: ConnectOptions) {
-    warnOfUnknown(options, 'url', 'token', 'onConnection', 'fetch', 'WebSocket');
+    warnOfUnknown(options, 'url', 'token', 'onConnection', 'fetch', 'WebSocket', 'encryption');
     this.#api = new Api(options);
     this.#reads = new OwnReads(this.#api.coverage);
     this.#streams = new Streams(this.#api, options.WebSocket);
@@ -197,7 +197,8 @@ export class Grapevine {
     options: PublishCallOptions = {},
   ): Promise<Published> {
     const { acks, requireAcks, signal, ...rest } = options;
-    const draft = isBlob(body) ? await readDraft(topic, body, rest) : draftOf(topic, body, rest);
+    const { sealing } = this.#api;
+    const draft = sealing || isBlob(body) ? await readDraft(topic, body, rest, sealing) : draftOf(topic, body, rest);
     return this.#publisher.publish(draft, { acks, requireAcks }, signal);
   }
 
@@ -210,7 +211,9 @@ export class Grapevine {
     { signal, ...rest }: PublishAllOptions & Pick<PublishCallOptions, 'signal'> = {},
   ): Promise<readonly PublishResult[]> {
     warnOfUnknown(rest, 'acks', 'requireAcks', 'inOrder', 'atomic');
-    const drafts = await Promise.all(messages.map(({ topic, body, ...options }) => readDraft(topic, body, options)));
+    const drafts = await Promise.all(
+      messages.map(({ topic, body, ...options }) => readDraft(topic, body, options, this.#api.sealing)),
+    );
     await unlessAborted(this.#subscriptions.started(), signal);
     const results = await publishDrafts(this.#api, drafts, rest, this.#call(signal));
     return results.map((result) =>

@@ -19,6 +19,10 @@ export interface Message<Body = unknown> {
   /** Whether it has a key and an empty body. The key is then no longer part of the topic's state. */
   readonly endsKey: boolean;
   readonly createdAt: Date;
+  /** Only with `encryption`, if the message could not be decrypted: a `DecryptionFailed`. `body` is then undefined. */
+  readonly error?: Error | undefined;
+  /** Only for a message that `encryption` applies to: the message as the cluster has it, and as its proof shows it. */
+  readonly sealed?: Message | undefined;
 }
 
 export interface PublishOptions {
@@ -73,11 +77,20 @@ const optionNames = Object.keys({
   priority: true,
 } satisfies Record<keyof PublishOptions, true>);
 
-/** Like `draftOf`, also for a `Blob`, which takes a moment to read. */
-export async function readDraft(topic: string, body: unknown, options: PublishOptions): Promise<Draft> {
-  if (!isBlob(body)) return draftOf(topic, body, options);
-  const contentType = options.contentType ?? (body.type || octetStream);
-  return draftOf(topic, new Uint8Array(await readBlob(body)), { ...options, contentType });
+/** Like `draftOf`, also for a `Blob` and with encryption, which take a moment. */
+export async function readDraft(
+  topic: string,
+  body: unknown,
+  options: PublishOptions,
+  sealing?: { seal(draft: Draft): Promise<Draft> },
+): Promise<Draft> {
+  const draft = isBlob(body)
+    ? draftOf(topic, new Uint8Array(await readBlob(body)), {
+        ...options,
+        contentType: options.contentType ?? (body.type || octetStream),
+      })
+    : draftOf(topic, body, options);
+  return sealing?.seal(draft) ?? draft;
 }
 
 /** Throws `TypeError` for options and bodies that cannot be sent. */
@@ -126,7 +139,8 @@ function requireTimes({ deliverAt, delayMs }: PublishOptions): void {
 }
 
 /** A message as the APIs return it. */
-export interface MessageData extends Omit<Message<string>, 'bytes' | 'headers' | 'key' | 'endsKey' | 'createdAt'> {
+export interface MessageData
+  extends Omit<Message<string>, 'bytes' | 'headers' | 'key' | 'endsKey' | 'createdAt' | 'error' | 'sealed'> {
   readonly headers: Message['headers'] | null;
   /** Without a key, GraphQL sends null, and the API for services empty text. */
   readonly key: string | null;

@@ -1,8 +1,7 @@
 /** One attempt at a job: how long it may take, and what its failure means. */
 import { type Job, JobPostponed, JobRejected, JobTimedOut, RetryLater } from './job.ts';
+import { maxReasonLength } from './job-limits.ts';
 import type { Settlement } from './settlements.ts';
-
-const maxReasonLength = 200;
 
 /** Calls `handle`. After `timeoutMs`, aborts the job and throws `JobTimedOut`, without waiting for a function that may never return. */
 export async function handleWithin(

@@ -12,6 +12,8 @@ export interface DeadLetter {
   readonly reason: string;
   readonly attempts: number;
   readonly failedAt: Date;
+  /** Only with `encryption`, if the body could not be decrypted. `text` is then empty. */
+  readonly error?: Error;
 }
 
 export interface DeadLetterPage {

@@ -91,9 +91,9 @@ export class JobHandle<Result = unknown, Progress = unknown> {
     return cancelJob.state === 'cancelled';
   }
 
-  #known(data: JobStatusData): NarrowedJobStatus<Result, Progress> {
+  async #known(data: JobStatusData): Promise<NarrowedJobStatus<Result, Progress>> {
     if (data.state === 'unknown') throw this.#notFound(data.reason);
-    return statusFrom(data.state, data);
+    return statusFrom(data.state, (await this.#parts.api.sealing?.openStatus(this.group, data)) ?? data);
   }
 
   #notFound(reason?: string | null): GrapevineError {

@@ -54,7 +54,7 @@ export function statusFrom<Result, Progress>(
 /** What `result()` throws for a job that has ended without one. */
 export class JobFailed extends Error {
   override readonly name = 'JobFailed';
-  /** `done` only if the cluster has not recorded the result. */
+  /** `done` only if the cluster has not recorded the result, or it cannot be decrypted. */
   readonly state: JobStatus['state'];
   readonly reason: string | undefined;
 

@@ -1,3 +1,4 @@
+import type { JobSealer } from '../sealing.ts';
 import type { Api } from '../transport/api.ts';
 import { pause } from '../transport/retry.ts';
 import { callQueues, jobsPerCall } from './queue-call.ts';
@@ -15,7 +16,7 @@ export class ProgressReports {
   readonly #group: string;
   readonly #ended: AbortSignal;
   /** By receipt. */
-  readonly #unsent = new Map<string, string>();
+  readonly #unsent = new Map<string, readonly [progress: string, JobSealer | undefined]>();
   #isBusy = false;
   #yieldAtMs = 0;
 
@@ -26,9 +27,9 @@ export class ProgressReports {
   }
 
   /** Resolves when it was sent, or soon if it has to wait for the next call. Never rejects. */
-  async add(receipt: string, progress: string): Promise<void> {
+  async add(receipt: string, progress: string, sealer?: JobSealer): Promise<void> {
     if (this.#ended.aborted) return;
-    this.#unsent.set(receipt, progress);
+    this.#unsent.set(receipt, [progress, sealer]);
     if (!this.#isBusy) await this.#send();
     // A job that awaits nothing else would keep timers and responses from running: its lease would end.
     if (Date.now() < this.#yieldAtMs) return;
@@ -42,11 +43,13 @@ export class ProgressReports {
   }
 
   async #send(): Promise<void> {
-    const reports = Array.from(this.#unsent, ([receipt, progress]) => ({ receipt, progress })).slice(0, jobsPerCall);
-    for (const { receipt } of reports) this.#unsent.delete(receipt);
+    const reports = [...this.#unsent].slice(0, jobsPerCall).map(async ([receipt, [progress, sealer]]) => {
+      this.#unsent.delete(receipt);
+      return { receipt, progress: (await sealer?.progress(progress)) ?? progress };
+    });
     this.#isBusy = reports.length > 0;
     if (!this.#isBusy) return;
-    const body = { group: this.#group, reports };
+    const body = { group: this.#group, reports: await Promise.all(reports) };
     await callQueues(this.#api, 'ReportProgress', body, { retryForMs: 0, timeoutMs }).catch(() => undefined);
     // It rejects when the worker has ended.
     pause(everyMs, this.#ended)

@@ -36,6 +36,8 @@ export interface WorkOptions {
    * the function. Default: none.
    */
   readonly timeoutMs?: number;
+  /** For a client without `encryption` that only passes jobs on: it gets encrypted jobs as they are. Otherwise they fail. */
+  readonly keepSealed?: boolean;
 }
 
 /** All workers of a group together get at most `jobs` in any `perMs` milliseconds. Every attempt counts. */
@@ -175,7 +177,8 @@ export class Queue<JobBody = unknown, JobResult = unknown, JobProgress = unknown
   async deadLetters(
     part: { readonly limit?: number; readonly after?: string | undefined } = {},
   ): Promise<DeadLetterPage> {
-    return deadLetterPageFrom((await this.#call('ListDeadLetters', part)) as DeadLetterPageData);
+    const page = deadLetterPageFrom((await this.#call('ListDeadLetters', part)) as DeadLetterPageData);
+    return this.#api.sealing?.openDeadLetters(this.#group, page) ?? page;
   }
 
   /** Publishes one dead letter once more, and returns the new job. Throws `NOT_FOUND` if it was redriven or discarded before. */
@@ -217,13 +220,14 @@ export class Queue<JobBody = unknown, JobResult = unknown, JobProgress = unknown
     handle: (job: Job<Body, JobProgress>) => JobResult | PromiseLike<JobResult>,
     options: WorkOptions = {},
   ): Promise<void> {
-    warnOfUnknown(options, 'concurrency', 'signal', 'onLeaseLost', 'onError', 'timeoutMs');
+    warnOfUnknown(options, 'concurrency', 'signal', 'onLeaseLost', 'onError', 'timeoutMs', 'keepSealed');
     const {
       concurrency = 1,
       signal,
       onLeaseLost = ({ message }) => console.warn(message),
       onError,
       timeoutMs,
+      keepSealed,
     } = options;
     // Otherwise, every job would fail until it is a dead letter.
     if (typeof handle !== 'function') {
@@ -235,7 +239,7 @@ export class Queue<JobBody = unknown, JobResult = unknown, JobProgress = unknown
     if (timeoutMs !== undefined && !(timeoutMs >= 1 && timeoutMs <= maxJobMs)) {
       throw new RangeError(`Expected a timeoutMs from 1 to ${maxJobMs} (12 hours), found ${timeoutMs}.`);
     }
-    const handlers = { handle: handle as (job: Job) => unknown, onLeaseLost, onError, timeoutMs };
+    const handlers = { handle: handle as (job: Job) => unknown, onLeaseLost, onError, timeoutMs, keepSealed };
     await new Worker(this.#api, this.#group, handlers, concurrency, endedBy(this.#closed, signal)).run();
   }
 

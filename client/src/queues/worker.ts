@@ -1,4 +1,5 @@
 import { messageFrom } from '../message.ts';
+import { type JobSealer, sealedType } from '../sealing.ts';
 import type { Api } from '../transport/api.ts';
 import { pause } from '../transport/retry.ts';
 import { handleWithin, settlementAfter } from './attempt.ts';
@@ -18,6 +19,7 @@ export interface JobHandlers {
   readonly onLeaseLost: (error: Error, job: Job) => void;
   readonly onError: ((error: unknown, job: Job) => unknown) | undefined;
   readonly timeoutMs: number | undefined;
+  readonly keepSealed: boolean | undefined;
 }
 
 export const maxConcurrency = jobsPerCall;
@@ -90,6 +92,7 @@ export class Worker {
     const { message, receipt, fencingToken, attempt, leaseMs, idempotencyKey } = data;
     this.#active++;
     const abort = new AbortController();
+    let sealer: JobSealer | undefined;
     const job = {
       ...messageFrom(message),
       text: message.body,
@@ -97,19 +100,24 @@ export class Worker {
       fencingToken: BigInt(fencingToken),
       idempotencyKey: idempotencyKey || undefined,
       signal: abort.signal,
-      progress: (value: unknown) => this.#progress.add(receipt, progressText(value)),
+      progress: (value: unknown) => this.#progress.add(receipt, progressText(value, sealer), sealer),
     };
     this.#hasKeys ||= job.key !== undefined;
     this.#leases.add(receipt, leaseMs, () => this.#lose(job, abort));
     this.#cancellations.add(job, abort);
-    const { handle, onError, timeoutMs } = this.#handlers;
+    const { handle, onError, timeoutMs, keepSealed } = this.#handlers;
+    const { sealing } = this.#api;
     let settlement: Settlement = { receipt, outcome: 'OUTCOME_DONE' };
     try {
+      if (sealing) sealer = await sealing.openJob(this.#group, job);
+      else if (job.contentType === sealedType && !keepSealed) {
+        throw new Error('The job is encrypted. Pass the option encryption to connect().');
+      }
       const earlier = this.#lateSuccesses.take(job);
       if (earlier !== undefined) settlement = { ...earlier, receipt };
       else {
         const value = await (timeoutMs === undefined ? handle(job) : handleWithin(timeoutMs, handle, job, abort));
-        if (data.keepsResult === true) settlement = { ...settlement, result: resultText(value) };
+        if (data.keepsResult === true) settlement = { ...settlement, result: resultText(value, sealer) };
       }
     } catch (error) {
       settlement = settlementAfter(error, receipt);
@@ -122,7 +130,7 @@ export class Worker {
     if (job.signal.aborted && !isCancelled(job) && settlement.outcome === 'OUTCOME_DONE') {
       this.#lateSuccesses.add(job, settlement);
     }
-    this.#settlements.add(settlement);
+    this.#settlements.add(sealer ? await sealer.settlement(settlement) : settlement);
     this.#changed();
   }
 

@@ -1,5 +1,6 @@
 import { documents } from '../documents.ts';
 import { type Message, type MessageData, messageFrom } from '../message.ts';
+import { opened } from '../sealing.ts';
 import type { Api, CallOptions } from '../transport/api.ts';
 import { requiring, tokenOfPlace } from './consistency.ts';
 
@@ -19,5 +20,5 @@ export async function readMessage<Body>(
   const { message } = await api.graphql<Data>(documents.placedMessage, { id }, options, requiring(required));
   if (message === null) return undefined;
   api.coverage.add(tokenOfPlace(message.origin, message.seq));
-  return messageFrom<Body>(message);
+  return (await opened(api, [messageFrom<Body>(message)]))[0];
 }

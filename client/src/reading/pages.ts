@@ -1,6 +1,7 @@
 import { documents } from '../documents.ts';
 import { type Message, type MessageData, messageFrom } from '../message.ts';
 import type { MessageFilter } from '../message-filter.ts';
+import { opened } from '../sealing.ts';
 import type { Api, CallOptions } from '../transport/api.ts';
 
 /**
@@ -81,7 +82,10 @@ export async function readPage<Body>(api: Api, variables: PageVariables, options
   const { edges, pageInfo, consistencyToken } = (await api.graphql<PageData>(document, sent, options)).messages;
   api.coverage.add(consistencyToken, variables.consistencyToken);
   return {
-    messages: edges.map(({ node }) => messageFrom<Body>(node)),
+    messages: await opened(
+      api,
+      edges.map(({ node }) => messageFrom<Body>(node)),
+    ),
     hasNextPage: pageInfo.hasNextPage,
     hasPreviousPage: pageInfo.hasPreviousPage,
     startCursor: pageInfo.startCursor ?? undefined,

@@ -3,6 +3,7 @@ import { documents, failingIfExpired } from '../documents.ts';
 import { type Message, type MessageData, messageFrom } from '../message.ts';
 import type { MessageFilter } from '../message-filter.ts';
 import { oneByOne } from '../publishing/one-by-one.ts';
+import { opened } from '../sealing.ts';
 import type { Api } from '../transport/api.ts';
 import { pause, pauseMs } from '../transport/retry.ts';
 import type { Streams } from '../transport/streams.ts';
@@ -231,7 +232,10 @@ export class Subscriptions {
           attempt = 0;
           since = results[results.length - 1]?.event.consistencyToken ?? since;
           coverage.advance(signal, since);
-          yield results.map(({ event }) => itemOf(event));
+          yield opened(
+            this.#api,
+            results.map(({ event }) => itemOf(event)),
+          );
         }
       } catch (error) {
         if (signal.aborted || !(error instanceof GrapevineError)) throw error;

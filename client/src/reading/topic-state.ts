@@ -51,7 +51,7 @@ export class TopicState<Body = unknown> {
   async #differences(signal: AbortSignal): Promise<[LiveMessage<Body>[], string]> {
     const [messages, since] = await this.#read(signal);
     const changes: Message<Body>[] = [];
-    for (const [key, { bytes: _bytes, ...last }] of this.#messages) {
+    for (const [key, { bytes: _bytes, error: _error, ...last }] of this.#messages) {
       if (!messages.has(key)) changes.push({ ...last, body: '' as Body, endsKey: true });
     }
     for (const [key, message] of messages) if (this.#messages.get(key)?.id !== message.id) changes.push(message);

@@ -1,5 +1,6 @@
 import { errorFrom, GrapevineError } from '../client-error.ts';
 import { Coverage } from '../reading/consistency.ts';
+import { type Encryption, type Sealing, sealingOf } from '../sealing.ts';
 import { ConnectionState } from './connection-state.ts';
 import { CookieSession, sessionHeader } from './cookie-session.ts';
 import { Credentials, type TokenSource } from './credentials.ts';
@@ -30,6 +31,8 @@ export interface ApiOptions {
   readonly onConnection?: (error: GrapevineError | undefined) => void;
   /** Replaces the platform's `fetch`. */
   readonly fetch?: typeof fetch;
+  /** Encrypts the bodies of some topics. `encryption` of `grapevine/encryption` returns it. */
+  readonly encryption?: Encryption | undefined;
 }
 
 export interface Call {
@@ -65,6 +68,8 @@ export class Api {
   readonly session: CookieSession | undefined;
   /** The gateway's address, without a slash at the end. */
   readonly url: string;
+  /** Undefined for a client without encryption. */
+  readonly sealing: Sealing | undefined;
   readonly #fetch: Fetch;
 
   constructor(options: ApiOptions) {
@@ -83,6 +88,7 @@ export class Api {
     this.credentials = new Credentials(session === undefined ? token : () => session.tag());
     session?.onEnded((tag) => this.credentials.discard(tag));
     this.#fetch = fetch;
+    this.sealing = sealingOf(options);
   }
 
   /** Returns the data of a GraphQL query or mutation. Throws `GrapevineError`. */

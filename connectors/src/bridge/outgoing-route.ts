@@ -111,7 +111,7 @@ export class OutgoingRoute implements Stoppable {
     const failed = new AbortController();
     const signal = AbortSignal.any([stopping, failed.signal]);
     const working = Array.from({ length: workers }, () =>
-      this.#ports.queue.work(copy, { concurrency, signal }).finally(() => failed.abort()),
+      this.#ports.queue.work(copy, { concurrency, signal, keepSealed: true }).finally(() => failed.abort()),
     );
     await Promise.allSettled(working);
     await Promise.all(working);

@@ -167,7 +167,7 @@ export class Endpoint implements Stoppable {
         }
       };
       const concurrency = isTrial ? 1 : this.#config.concurrency;
-      await queue.work(handle, { concurrency, signal: AbortSignal.any([signal, round.signal]) });
+      await queue.work(handle, { concurrency, signal: AbortSignal.any([signal, round.signal]), keepSealed: true });
     }
   }
 

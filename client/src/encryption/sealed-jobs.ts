@@ -1,0 +1,54 @@
+/** Seals and opens what a worker says about a job: progress, the result, and why an attempt failed. */
+
+import { maxReasonLength } from '../queues/job-limits.ts';
+import type { JobStatusData } from '../queues/job-status.ts';
+import type { JobSealer } from '../sealing.ts';
+import type { Key, Keyring } from './keyring.ts';
+import { fromUtf8, keyIdOf, open, roomIn, seal, utf8 } from './sealed-text.ts';
+
+export function jobSealer(key: Key, group: string): JobSealer {
+  return {
+    progress: (json) => seal(key, `progress ${group}`, utf8(json)),
+    async settlement(settlement) {
+      const { result, reason } = settlement;
+      if (result !== undefined) return { ...settlement, result: await seal(key, `result ${group}`, utf8(result)) };
+      if (reason === undefined) return settlement;
+      // `encodeInto` writes only whole characters.
+      const start = new Uint8Array(roomIn(maxReasonLength, key));
+      const { written } = new TextEncoder().encodeInto(reason, start);
+      return { ...settlement, reason: await seal(key, `reason ${group}`, start.subarray(0, written)) };
+    },
+  };
+}
+
+/** With `mustBeSealed`, a result or progress in plain text is left out like one that cannot be opened. */
+export async function openStatus(
+  keyring: Keyring,
+  group: string,
+  status: JobStatusData,
+  mustBeSealed: boolean,
+): Promise<JobStatusData> {
+  const opened = { ...status, reason: status.reason && (await openReason(keyring, group, status.reason)) };
+  for (const part of ['progress', 'result'] as const) {
+    const text = status[part];
+    if (!text || !(mustBeSealed || keyIdOf(text))) continue;
+    try {
+      opened[part] = fromUtf8(await open(keyring, [`${part} ${group}`], text));
+      // Nodes check that results are JSON, but not inside sealed ones.
+      JSON.parse(opened[part]);
+    } catch (error) {
+      opened[part] = null;
+      opened.reason = `Its ${part} cannot be decrypted. ${(error as Error).message}`;
+    }
+  }
+  return opened;
+}
+
+/** Nodes give reasons of their own, such as a lease that has ended. These are plain text. */
+export async function openReason(keyring: Keyring, group: string, reason: string): Promise<string> {
+  if (keyIdOf(reason) === undefined) return reason;
+  return open(keyring, [`reason ${group}`], reason).then(
+    fromUtf8,
+    (error: Error) => `The reason cannot be decrypted. ${error.message}`,
+  );
+}

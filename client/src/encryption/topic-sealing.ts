@@ -1,0 +1,102 @@
+import { type Draft, type Message, unsentFrom } from '../message.ts';
+import type { DeadLetter, DeadLetterPage } from '../queues/dead-letters.ts';
+import type { Job } from '../queues/job.ts';
+import type { JobStatusData } from '../queues/job-status.ts';
+import { type JobSealer, type Sealing, sealedType } from '../sealing.ts';
+import type { Key, Keyring } from './keyring.ts';
+import { SameTurn } from './same-turn.ts';
+import { jobSealer, openReason, openStatus } from './sealed-jobs.ts';
+import { openBody, sealDraft, topicsOf } from './sealed-messages.ts';
+import { keyIdOf } from './sealed-text.ts';
+
+/** Decides what is sealed, and with which key. */
+export class TopicSealing implements Sealing {
+  readonly #patterns: readonly string[];
+  readonly #keyring: Keyring;
+  readonly #keyIdFor: (topic: string) => string;
+  readonly #turns = new SameTurn();
+
+  constructor(patterns: readonly string[], keyring: Keyring, keyIdFor: (topic: string) => string) {
+    this.#patterns = patterns;
+    this.#keyring = keyring;
+    this.#keyIdFor = keyIdFor;
+  }
+
+  seal(draft: Draft): Promise<Draft> {
+    // Other topics wait too, so that their messages do not overtake sealed ones.
+    const staysPlain = !this.#covers(draft.topic) || (draft.body === '' && Boolean(draft.key));
+    const sealing = async () => (staysPlain ? draft : sealDraft(await this.#keyFor(draft.topic), draft));
+    return this.#turns.add(sealing());
+  }
+
+  openAll<Item>(items: readonly Item[]): Promise<readonly Item[]> {
+    return Promise.all(items.map((item) => (isMessage(item) ? this.#open(item) : item)));
+  }
+
+  async openJob(group: string, job: Job): Promise<JobSealer | undefined> {
+    const { id, topic, author, body, contentType, headers, key, endsKey, createdAt } = job;
+    const stored = { id, topic, author, body, contentType, headers, key, endsKey, createdAt };
+    if (this.#needsOpening(stored)) {
+      // Listeners get the job too, also while its key is requested and if there is none.
+      Object.assign(job, { body: undefined, bytes: undefined, text: '', sealed: stored });
+      const draft = await openBody(this.#keyring, topic, body, headers).catch((error: Error) => {
+        Object.assign(job, { error });
+        throw error;
+      });
+      Object.assign(job, contentOf(draft), { text: draft.body });
+    } else if (!this.#covers(group) && !this.#covers(topic)) return undefined;
+    // Whoever has added the job has its key, but perhaps no newer one.
+    const keyId = job.sealed && keyIdOf(body);
+    return jobSealer(await (keyId === undefined ? this.#keyFor(topic) : this.#keyring.find(keyId)), group);
+  }
+
+  openStatus(group: string, status: JobStatusData): Promise<JobStatusData> {
+    return openStatus(this.#keyring, group, status, this.#covers(group));
+  }
+
+  async openDeadLetters(group: string, page: DeadLetterPage): Promise<DeadLetterPage> {
+    const open = async (sealed: DeadLetter): Promise<DeadLetter> => {
+      const { topic, text, key } = sealed;
+      const letter = { ...sealed, reason: await openReason(this.#keyring, group, sealed.reason) };
+      if (!(this.#covers(topic) || keyIdOf(text)) || (text === '' && key)) return letter;
+      return openBody(this.#keyring, `${group}.dead`, text, { 'grapevine-dead-topic': topic }).then(
+        ({ body }) => ({ ...letter, text: body }),
+        (error: Error) => ({ ...letter, text: '', error }),
+      );
+    };
+    return { ...page, deadLetters: await Promise.all(page.deadLetters.map(open)) };
+  }
+
+  async #open<Stored extends Message>(sealed: Stored): Promise<Stored> {
+    if (!this.#needsOpening(sealed)) return sealed;
+    const { bytes: _bytes, ...message } = sealed;
+    const content = await openBody(this.#keyring, sealed.topic, sealed.body, sealed.headers).then(
+      contentOf,
+      (error: Error) => ({ body: undefined, error }),
+    );
+    return { ...message, ...content, sealed } as unknown as Stored;
+  }
+
+  /** A node can only end a key if it sees that the body is empty. */
+  #needsOpening({ topic, contentType, headers, endsKey }: Message): boolean {
+    return !endsKey && (contentType === sealedType || topicsOf(topic, headers).some((one) => this.#covers(one)));
+  }
+
+  #covers(name: string): boolean {
+    return this.#patterns.some((one) => (one.endsWith('*') ? `${name}`.startsWith(one.slice(0, -1)) : one === name));
+  }
+
+  #keyFor(topic: string): Promise<Key> {
+    return this.#keyring.find(this.#keyIdFor(topic));
+  }
+}
+
+/** Subscriptions also have other items, such as erasures. */
+function isMessage<Item>(item: Item): item is Item & Message {
+  return 'contentType' in (item as object);
+}
+
+function contentOf(draft: Draft): Pick<Message, 'body' | 'bytes' | 'contentType' | 'headers'> {
+  const { body, bytes, contentType, headers } = unsentFrom(draft);
+  return { body, ...(bytes && { bytes }), contentType, headers };
+}
