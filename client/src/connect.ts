@@ -12,7 +12,8 @@
 import { requiring } from './reading/consistency.ts';
 import type { BodyFor, BodyOf, IfDeclared, JobPartOf } from './declared-types.ts';
 import type { JobStatus, NarrowedJobStatus } from './queues/job-status.ts';
-import { draftOf, isBlob, type Message, type PublishOptions, readDraft, type UnsentMessage } from './message.ts';
+import { isBlob } from './json-text.ts';
+import { draftOf, type Message, type PublishOptions, readDraft, type UnsentMessage } from './message.ts';
 import { type AddOptions, type GroupReport, type GroupSettings, Queue, type WorkOptions } from './queues/queue.ts';
 import { Api, type ApiOptions, type CallOptions } from './transport/api.ts';
 import { OwnReads } from './reading/own-reads.ts';
@@ -178,7 +179,7 @@ export class Grapevine {
   readonly #closing = new AbortController();
 
   constructor(options: ConnectOptions) {
-    warnOfUnknown(options, 'url', 'token', 'subject', 'onConnection', 'fetch', 'WebSocket');
+    warnOfUnknown(options, 'url', 'token', 'subject', 'onConnection', 'fetch', 'WebSocket', 'encryption');
     this.#api = new Api(options);
     this.#reads = new OwnReads(this.#api.coverage);
     this.#streams = new Streams(this.#api, options.WebSocket);
@@ -227,7 +228,8 @@ export class Grapevine {
     options: PublishCallOptions = {},
   ): Promise<Published> {
     const { acks, requireAcks, signal, ...rest } = options;
-    const draft = isBlob(body) ? await readDraft(topic, body, rest) : draftOf(topic, body, rest);
+    const { sealing } = this.#api;
+    const draft = sealing || isBlob(body) ? await readDraft(topic, body, rest, sealing) : draftOf(topic, body, rest);
     return this.#publisher.publish(draft, { acks, requireAcks }, signal);
   }
 
@@ -240,7 +242,9 @@ export class Grapevine {
     { signal, ...rest }: PublishAllOptions & Pick<PublishCallOptions, 'signal'> = {},
   ): Promise<readonly PublishResult[]> {
     warnOfUnknown(rest, 'acks', 'requireAcks', 'inOrder', 'atomic');
-    const drafts = await Promise.all(messages.map(({ topic, body, ...options }) => readDraft(topic, body, options)));
+    const drafts = await Promise.all(
+      messages.map(({ topic, body, ...options }) => readDraft(topic, body, options, this.#api.sealing)),
+    );
     await unlessAborted(this.#subscriptions.started(), signal);
     const results = await publishDrafts(this.#api, drafts, rest, this.#call(signal));
     return results.map((result) =>

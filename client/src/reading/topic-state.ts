@@ -191,6 +191,6 @@ function applyTo<Body>(messages: Map<string, Message<Body>>, message: Message<Bo
   if (!message.endsKey) messages.set(message.key, message);
 }
 
-function endOf<Body>({ bytes: _bytes, ...last }: Message<Body>): Message<Body> {
+function endOf<Body>({ bytes: _bytes, error: _error, sealed: _sealed, ...last }: Message<Body>): Message<Body> {
   return { ...last, body: '' as Body, endsKey: true };
 }
