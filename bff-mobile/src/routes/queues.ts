@@ -50,6 +50,9 @@ const groupChangesSchema = z.strictObject({
     .boolean()
     .optional()
     .describe('Whether messages with the same key are delivered in order, one at a time. Default: false.'),
+  orderAcrossAuthors: groupSettingsSchema.shape.orderAcrossAuthors.describe(
+    'Orders jobs by the key as its author wrote it, whoever that is: `~ada~A1`, `~bob~A1` and `A1` are one key, which workers get as `A1`. Implies `ordered`. Default: false.',
+  ),
   maxAttempts: groupSettingsSchema.shape.maxAttempts.describe(
     'After this many failed attempts, a message becomes a dead letter. Default: 5.',
   ),
@@ -81,6 +84,7 @@ const groupSchema = z.object({
   topics: z.array(z.string()),
   filter: groupSettingsSchema.shape.filter,
   ordered: z.boolean(),
+  orderAcrossAuthors: z.boolean(),
   maxAttempts: size,
   maxInFlight: size,
   rateLimit: rateLimitSchema.optional(),
@@ -242,9 +246,9 @@ function groupView({ group: name, oldestMs, ...others }: Group): z.output<typeof
   const { topics, ordered, maxAttempts, maxInFlight, paused, owner, depth, inFlight, retrying, deadLetters } = others;
   const oldestAt = oldestMs === null ? null : new Date(oldestMs).toISOString();
   const figures = { owner, depth, oldestAt, inFlight, retrying, deadLetters };
-  const { filter, rateLimit, maxDepth, keepResults } = others;
+  const { filter, rateLimit, maxDepth, keepResults, orderAcrossAuthors } = others;
   const limits = { maxAttempts, maxInFlight, rateLimit, maxDepth };
-  return { name, topics, filter, ordered, ...limits, keepResults, paused, ...figures };
+  return { name, topics, filter, ordered, orderAcrossAuthors, ...limits, keepResults, paused, ...figures };
 }
 
 function unsettledView({ key, publishedMs, atMs, ...others }: WaitingMessage): z.output<typeof unsettledMessageSchema> {

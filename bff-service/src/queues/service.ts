@@ -53,12 +53,13 @@ export function queuesService(ports: StreamPorts): ServiceImpl<typeof Queues> {
     work: (requests, context) => work(ports, callerOf(context, 'work'), requests),
     async define(request, context) {
       const { group, topics, filter, ordered, maxAttempts, maxInFlight, paused, skipBeforeMs } = request;
-      const { rateLimit, maxDepth, keepResults } = request;
+      const { rateLimit, maxDepth, keepResults, orderAcrossAuthors } = request;
       const caller = callerOf(context, 'defineGroup');
       const settings = withNodeNames({
         topics: topics.length === 0 ? undefined : topics,
         filter: givenFilter(filter),
         ordered,
+        orderAcrossAuthors,
         maxAttempts: given(maxAttempts),
         maxInFlight: given(maxInFlight),
         rateLimit: rateLimit && (rateLimit.jobs === 0 ? null : { jobs: rateLimit.jobs, perMs: rateLimit.perMs }),
@@ -178,6 +179,7 @@ function reportView(report: ResponseOf<'inspectGroup'>): MessageInitShape<typeof
     ...figuresOf(report),
     filter: filterView(report.filter),
     ordered,
+    orderAcrossAuthors: report.orderAcrossAuthors,
     maxAttempts,
     maxInFlight,
     ...definedOnly({ rateLimit, maxDepth }),

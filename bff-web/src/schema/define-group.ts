@@ -27,6 +27,10 @@ builder.mutationFields((t) => ({
       ordered: t.arg.boolean({
         description: 'Delivers messages with the same key in order, one at a time. Default: false.',
       }),
+      orderAcrossAuthors: t.arg.boolean({
+        description:
+          'Orders jobs by the key as its author wrote it, whoever that is: `~ada~A1`, `~bob~A1` and `A1` are one key, which workers get as `A1`. Implies `ordered`. Default: false.',
+      }),
       maxAttempts: t.arg.int({
         description: 'After this many failed attempts, a message becomes a dead letter. Default: 5.',
       }),
@@ -54,6 +58,7 @@ builder.mutationFields((t) => ({
         topics: args.topics ?? undefined,
         filter: givenFilter(args.filter),
         ordered: args.ordered ?? undefined,
+        orderAcrossAuthors: args.orderAcrossAuthors ?? undefined,
         maxAttempts: args.maxAttempts ?? undefined,
         maxInFlight: args.maxInFlight ?? undefined,
         rateLimit: args.rateLimit,

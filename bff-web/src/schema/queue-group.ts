@@ -57,6 +57,9 @@ export const QueueGroupType = builder.objectRef<Group>('QueueGroup').implement({
     ordered: t.exposeBoolean('ordered', {
       description: 'Whether messages with the same key are delivered in order, one at a time.',
     }),
+    orderAcrossAuthors: t.exposeBoolean('orderAcrossAuthors', {
+      description: 'Whether keys count as their authors wrote them, so that `~ada~A1` and `~bob~A1` are one key.',
+    }),
     maxAttempts: t.exposeInt('maxAttempts', {
       description: 'After this many failed attempts, a message becomes a dead letter.',
     }),

@@ -53,6 +53,11 @@ export interface GroupSettings {
   readonly filter?: MessageFilter | undefined;
   /** Delivers messages with the same key in order, one at a time. */
   readonly ordered?: boolean;
+  /**
+   * Orders jobs by the key as its author wrote it, whoever that is: `~ada~A1`, `~bob~A1` and `A1` are one key, and
+   * `job.key` is `A1`. Implies `ordered`.
+   */
+  readonly orderAcrossAuthors?: boolean;
   /** After this many failed attempts, a message moves to the dead-letter topic. Default: 5. */
   readonly maxAttempts?: number;
   /** Messages that workers can have at the same time: at most 1,000, which is the default. */

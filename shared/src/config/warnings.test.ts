@@ -15,6 +15,7 @@ test('misspelt scopes and placeholders in grants get a warning', () => {
   const meant = {
     'message:read:rooms/*': 'messages:read',
     'Messages:post': 'messages:post',
+    'message:share:boards/*': 'messages:share',
     'messages:read:users/{usb}/*': '{sub}',
     'messages:read:users/{subject}/*': '{sub}',
     'messages:read:users/{Email}': '{email}',

@@ -119,6 +119,8 @@ export const groupSettingsSchema = z.strictObject({
   filter: messageFilterSchema.optional(),
   /** Whether messages with the same key are delivered in order, one at a time. Default: no. */
   isOrdered: z.boolean().optional(),
+  /** Whether `~ada~A1`, `~bob~A1` and `A1` are one key, which workers get as `A1`. Implies `isOrdered`. Default: no. */
+  orderAcrossAuthors: z.boolean().optional(),
   /** After this many failed attempts, a message moves to the dead-letter topic. Default: 5. */
   maxAttempts: z.int().min(1).max(limits.attempts).optional(),
   /** Messages that workers can have at the same time. Default: 1,000. */
@@ -191,6 +193,7 @@ export const groupSummarySchema = z.object({
   topics: z.array(z.string()),
   filter: messageFilterSchema.optional(),
   isOrdered: z.boolean(),
+  orderAcrossAuthors: z.boolean().default(false),
   maxAttempts: count,
   maxInFlight: count,
   rateLimit: rateLimitSchema.optional(),
@@ -271,4 +274,6 @@ export const voteResponseSchema = z.object({
   doubts: z.array(z.string()),
   /** Whether the voter follows the rules that release 0.2.0 lacks, such as a filter. */
   knowsAddedRules: z.boolean().default(false),
+  /** Whether the voter follows `orderAcrossAuthors`, which release 0.3.0 lacks. */
+  knowsOrderAcrossAuthors: z.boolean().default(false),
 });

@@ -12,3 +12,8 @@ export function userKey(author: string, key: string): string {
 export function isUserKey(key: string): boolean {
   return /^~[^~]+~./s.test(key);
 }
+
+/** Returns a stored key as its author wrote it: `A1` for `~ada~A1`, and also for `A1`. */
+export function writtenKey(key: string): string {
+  return isUserKey(key) ? key.slice(key.indexOf('~', 1) + 1) : key;
+}

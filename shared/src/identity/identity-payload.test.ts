@@ -21,3 +21,18 @@ test('scopes that release 0.2.0 does not know are hidden from its parser, and fr
   assert.deepEqual(JSON.parse(text), payload);
   assert.deepEqual(decodePayload(text), poster);
 });
+
+test('release 0.3.0 sees neither messages:share nor messages:post for its topics', () => {
+  const scopesOf030 = (text) => JSON.parse(/^\{"scp":(\[[^\]]*\]),/.exec(text)[1]);
+  for (const [scopes, visible] of [
+    ['messages:post:rooms/* messages:post:boards/1 messages:share:boards/*', ['messages:post:rooms/*']],
+    ['cluster:audit messages:post messages:share:boards/1', ['cluster:audit']],
+    ['messages:post:rooms/* messages:share', []],
+  ]) {
+    const sharer = { ...payload, scp: [...payload.scp, ...scopes.split(' ')] };
+    const text = encodePayload(sharer);
+    assert.deepEqual(JSON.parse(text), payload);
+    assert.deepEqual(scopesOf030(text), visible);
+    assert.deepEqual(decodePayload(text), sharer);
+  }
+});

@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { previousRelease } from '../contracts/previous-release.ts';
-import { grantedScopeSchema } from './scopes.ts';
+import { type GrantedScope, grantedScopeSchema } from './scopes.ts';
+import { type TopicAccess, topicAccess } from './topic-access.ts';
 
 const payloadSchema = z.strictObject({
   sub: z.string().min(1).max(256),
@@ -11,26 +12,46 @@ const payloadSchema = z.strictObject({
 /** The content of an identity header. */
 export type IdentityPayload = z.output<typeof payloadSchema>;
 
-/** The first member `scp` of a payload that has two. */
-const newScopes = /^\{"scp":(\[[^\]]*\]),/;
+/** The members `scp` at the beginning of a payload that has two or three. */
+const newScopes = /^\{"scp":(\[[^\]]*\]),(?:"scp":(\[[^\]]*\]),)?/;
 
 /**
- * Returns the payload as JSON. Scopes that the previous release does not know are in another member `scp` at the beginning. JSON parsers use
- * the last member of a name, so processes of that release treat the caller as one without these scopes. `scp` must not be the last member of
- * all, which is removed as `previousRelease.repeatedScopes`.
+ * Returns the payload as JSON. Earlier releases fail on scopes that they do not know, so these are in further members
+ * `scp` at the beginning: `{"scp":[since 0.3.0],"scp":[since 0.4.0],"sub":"ada","scp":[since 0.2.0],…}`. JSON parsers
+ * use the last member of a name, and release 0.3.0 also reads the first. Each release therefore treats the caller as
+ * one without the later scopes. `scp` must not be the last member of all, which is removed as
+ * `previousRelease.repeatedScopes`.
  */
 export function encodePayload({ sub, scp, aud, iat }: IdentityPayload): string {
-  const { known = [], added } = Object.groupBy(scp, (scope) =>
-    previousRelease.scopes.test(scope) ? 'known' : 'added',
-  );
-  const text = JSON.stringify({ sub, scp: known, aud, iat });
-  return added === undefined ? text : `{"scp":${JSON.stringify(added)},${text.slice(1)}`;
+  const shared = topicAccess({ scopes: scp }, 'messages:share');
+  const {
+    known = [],
+    added,
+    sharing,
+  } = Object.groupBy(scp, (scope) => {
+    if (previousRelease.scopes.test(scope)) return 'known';
+    return concernsSharedKeys(scope, shared) ? 'sharing' : 'added';
+  });
+  const leading = sharing === undefined ? [added] : [added ?? [], sharing];
+  const members = leading.map((scopes) => (scopes === undefined ? '' : `"scp":${JSON.stringify(scopes)},`));
+  return `{${members.join('')}${JSON.stringify({ sub, scp: known, aud, iat }).slice(1)}`;
+}
+
+/**
+ * True for `messages:share`, and for `messages:post` in any of its topics. A process of release 0.3.0 that saw only
+ * the latter would store a shared key as the private one of its author. Without both, it refuses the message.
+ */
+function concernsSharedKeys(scope: GrantedScope, shared: TopicAccess): boolean {
+  if (scope.startsWith('messages:share')) return true;
+  if (!scope.startsWith('messages:post')) return false;
+  return shared.overlaps(scope.slice('messages:post:'.length) || '*');
 }
 
 /** Throws if `text` is not a payload. */
 export function decodePayload(text: string): IdentityPayload {
   const payload = payloadSchema.parse(JSON.parse(text.replace(previousRelease.repeatedScopes, '}')));
-  const added = newScopes.exec(text)?.[1];
+  const [, added, sharing = '[]'] = newScopes.exec(text) ?? [];
   if (added === undefined) return payload;
-  return { ...payload, scp: [...payload.scp, ...payloadSchema.shape.scp.parse(JSON.parse(added))] };
+  const leading = payloadSchema.shape.scp.parse([...JSON.parse(added), ...JSON.parse(sharing)]);
+  return { ...payload, scp: [...payload.scp, ...leading] };
 }

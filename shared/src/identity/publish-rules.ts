@@ -1,4 +1,7 @@
-/** What a caller may publish: anything with `messages:write`, and only what concerns itself with `messages:post`. */
+/**
+ * What a caller may publish: anything with `messages:write`, and only what concerns itself with `messages:post`.
+ * `messages:share` adds one thing to the latter: its keys are stored unchanged, so that they replace those of others.
+ */
 import { hash } from 'node:crypto';
 import type { Draft } from '../contracts/message.ts';
 import { isDeadLetterTopic } from '../contracts/queue-headers.ts';
@@ -36,11 +39,24 @@ export function draftAs(identity: Identity, draft: Draft, index: number): Draft 
   if (reserved !== undefined) {
     throw new GrapevineError('FORBIDDEN', `The header ${reserved} requires the scope messages:write.`, place);
   }
-  const own = key === undefined ? draft : { ...draft, key: storedKey(identity.subject, key, place) };
+  const own = key === undefined ? draft : { ...draft, key: storedKey(identity, topic, key, place) };
   return own.idempotencyKey === undefined ? own : { ...own, idempotencyKey: digestOf(own) };
 }
 
-function storedKey(author: string, key: string, place: { readonly extensions: { readonly message: number } }): string {
+/** Whether the caller publishes `key` as an end user, and it is the same key for all authors. */
+export function isSharedKey(identity: Identity, topic: string, key: string): boolean {
+  const shares = topicAccess(identity, 'messages:share').allows(topic);
+  return shares && !isUserKey(key) && !topicAccess(identity, 'messages:write').allows(topic);
+}
+
+function storedKey(
+  identity: Identity,
+  topic: string,
+  key: string,
+  place: { readonly extensions: { readonly message: number } },
+): string {
+  if (isSharedKey(identity, topic, key)) return key;
+  const author = identity.subject;
   // A key that the caller has read from a message is already in the stored form.
   const stored = isUserKey(key) ? key : userKey(author, key);
   if (!stored.startsWith(userKey(author, ''))) {

@@ -7,6 +7,7 @@ export const scopes = [
   'messages:read',
   'messages:write',
   'messages:post',
+  'messages:share',
   'messages:erase',
   'queues:work',
   'cluster:read',
@@ -22,6 +23,7 @@ export const topicScopes = [
   'messages:read',
   'messages:write',
   'messages:post',
+  'messages:share',
   'messages:erase',
   'queues:work',
 ] as const satisfies readonly Scope[];

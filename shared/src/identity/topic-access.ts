@@ -73,6 +73,7 @@ const known: Record<TopicScope, WeakMap<ScopeHolder, TopicAccess>> = {
   'messages:read': new WeakMap(),
   'messages:write': new WeakMap(),
   'messages:post': new WeakMap(),
+  'messages:share': new WeakMap(),
   'messages:erase': new WeakMap(),
   'queues:work': new WeakMap(),
 };

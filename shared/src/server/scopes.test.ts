@@ -6,6 +6,7 @@ test('values are encoded, and a list gives one scope for each', () => {
   assert.equal(scopes`messages:read:rooms/${'lobby'}`, 'messages:read:rooms/lobby');
   assert.equal(scopes`messages:read:rooms/${'* cluster:admin'}`, 'messages:read:rooms/:2A:20cluster:3Aadmin');
   assert.equal(scopes`messages:read:${'{1}'}/${7}/*`, 'messages:read::7B1:7D/7/*');
+  assert.equal(scopes`messages:share:boards/${'a b'}`, 'messages:share:boards/a:20b');
   const several = scopes`
     messages:read:rooms/${['a', 'b/c', 'a']}
     messages:write:rooms/${[]}

@@ -11,12 +11,10 @@ import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import { draftSchema } from '@grapevine/shared/contracts/message.ts';
 import { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
-import { systemRandom } from '@grapevine/shared/ports/random.ts';
-import { signToken } from '../../../cli/src/tokens/sign-token.ts';
-import { readTokenKey } from '../../../cli/src/tokens/token-keys.ts';
 import { readIdentityKey } from '../../fixtures/key-files.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
+import { userToken } from '../../fixtures/user-tokens.ts';
 import { errorOf, request } from '../clients.ts';
 import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
 import { nodeApis, untilRootsEqual } from '../node-api.ts';
@@ -78,11 +76,7 @@ const namesOf = (use) =>
 const newRoom = () => `rooms/${randomUUID()}`;
 const clientWith = (token) => resources.adopt(connect({ url: cluster.gateway, token }), (one) => one.close());
 
-async function tokenOf(subject, scope = member) {
-  const key = await readTokenKey(join(cluster.dataDir, 'secrets'), 'EdDSA');
-  const claims = { subject, scopes: scope.split(' '), ttlSeconds: 3_600, issuer: 'grapevine', audience: 'grapevine' };
-  return signToken(claims, 'EdDSA', key, systemClock, systemRandom);
-}
+const tokenOf = (subject, scope = member) => userToken(cluster, subject, scope);
 
 /** Calls an operation with valid arguments, of which `values` replace some. */
 function call(name, token, values = {}) {
@@ -231,7 +225,58 @@ for (const name of namesOf(uses.publishes)) {
     assert.equal(await call(name, token, { topic, key: 'k'.repeat(250) }), 'INVALID_ARGUMENT');
     assert.deepEqual(await stored(topic), []);
   });
+
+  test(`${name}: with messages:share, the last write of a key wins, and nothing else is allowed`, async () => {
+    const [topic, unshared] = [newRoom(), newRoom()];
+    const [ada, bob] = await Promise.all(
+      ['ada', 'bob'].map((one) => tokenOf(one, `${member} messages:share:${topic}`)),
+    );
+    await operator.publish(topic, 'remind', { key: 'reminder', cron: '0 8 * * *' });
+    await stored(topic);
+    const writes = [
+      [ada, { key: 'card', body: 'todo' }],
+      [ada, { key: 'gone', body: 'todo' }],
+      [ada, { key: '~ada~draft', body: 'private' }],
+      [bob, { key: 'card', body: 'done' }],
+      [bob, { key: 'gone', body: '' }],
+      [bob, { key: 'card', body: 'elsewhere', topic: unshared }],
+    ];
+    // The same idempotency key hides none of them.
+    for (const [token, values] of writes)
+      assert.equal(await call(name, token, { topic, idempotencyKey: name, ...values }), 'ok');
+    const refused = [
+      { key: '~ada~draft' },
+      { key: 'reminder', body: '' },
+      { key: 'card', headers: { 'grapevine-delay-ms': '1' } },
+    ];
+    for (const values of refused) assert.equal(await call(name, bob, { topic, ...values }), 'FORBIDDEN', values.key);
+    const everywhere = await tokenOf('bob', 'messages:post messages:share');
+    assert.equal(await call(name, everywhere, { topic: 'rooms/a.dead', key: 'k' }), 'FORBIDDEN');
+    assert.equal(await call(name, await tokenOf('bob', 'messages:share'), { topic, key: 'card' }), 'FORBIDDEN');
+
+    assert.equal((await stored(unshared))[0].key, '~bob~card');
+    const { messages } = await operator.state(topic);
+    const state = Array.from(messages, ([key, { author, body }]) => `${key} ${author} ${body}`);
+    assert.deepEqual(state.sort(), ['card bob done', 'reminder operator remind', '~ada~draft ada private']);
+  });
 }
+
+test('whoever erases a version of a shared key erases only its own versions', async () => {
+  const topic = newRoom();
+  const scope = `${member} messages:share:rooms/*`;
+  const [ada, bob] = [clientWith(await tokenOf('ada', scope)), clientWith(await tokenOf('bob', scope))];
+  const versions = [];
+  for (const [i, user] of [bob, ada, bob].entries()) {
+    versions.push(await user.publish(topic, `version ${i}`, { key: 'card' }));
+    await stored(topic);
+  }
+  await assert.rejects(bob.erase(versions[1].id), { code: 'NOT_FOUND' });
+  await bob.erase(versions[2].id);
+  assert.deepEqual(
+    (await stored(topic)).map(({ body }) => body),
+    ['version 1'],
+  );
+});
 
 for (const name of namesOf(uses.erases)) {
   test(`${name}: it erases its own messages with their earlier versions, and no others`, async () => {

@@ -1,24 +1,20 @@
 /** Cancelling, postponing and single dead letters through the gateway, and the recipes of docs/tasks.md. */
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { readFile } from 'node:fs/promises';
-import { join } from 'node:path';
-import process from 'node:process';
 import { PassThrough } from 'node:stream';
 import { after, before, test } from 'node:test';
-import { promisify } from 'node:util';
 import { createClient } from '@connectrpc/connect';
 import { createGrpcTransport, Http2SessionManager } from '@connectrpc/connect-node';
 import { Outcome, Queues } from '@grapevine/bff-service/generated/grapevine/v1/queues_pb.ts';
 import { connect, type Grapevine, JobCancelled, JobPostponed, JobRejected } from '@grapevine/client/connect.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
-import { root } from '../../runner/test-files.ts';
+import { userToken } from '../../fixtures/user-tokens.ts';
 import { request } from '../clients.ts';
 import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
 import { grapevine } from '../command.ts';
+import { recipesIn, runRecipe } from '../recipes.ts';
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
@@ -162,15 +158,65 @@ test('single dead letters are repeated or discarded, each once, and the others s
   assert.deepEqual((await queue.deadLetters()).deadLetters, deadLetters.slice(0, 1));
 });
 
-test('the recipes of the guide print what it shows', async () => {
-  const [, section = ''] = (await readFile(join(root, 'docs/tasks.md'), 'utf8')).split('\n## Recipes\n');
-  const recipes = [...section.matchAll(/```js\n(.*?)```\s+```text\n(.*?)```/gs)];
+test('the recipes of the guide print what it shows, with the scopes that it names', async () => {
+  const recipes = await recipesIn('docs/tasks.md');
   assert.equal(recipes.length, 3);
-  const env = { ...process.env, GATEWAY: cluster.gateway, TOKEN: cluster.tokens.operator };
-  for (const [, code, output] of recipes) {
-    // Users install the package. Here, the sources take its place.
-    const program = ['--input-type=module', '--eval', code.replace('grapevine/client', '@grapevine/client/connect.ts')];
-    const { stdout } = await promisify(execFile)(process.execPath, program, { cwd: root, env, timeout: 120_000 });
-    assert.equal(stdout, output);
-  }
+  for (const recipe of recipes) assert.equal(await runRecipe(cluster, recipe.code), recipe.output);
+});
+
+test('a group that is ordered across authors runs one job of a key at a time, whoever wrote it', async (t) => {
+  const group = newGroup();
+  const queue = operator.queue(group);
+  const [ada, bob] = await Promise.all(
+    ['ada', 'bob'].map(async (name) => {
+      const token = await userToken(cluster, name, `messages:post:${group}`);
+      return resources.adopt(connect({ url: cluster.gateway, token }), (one) => one.close()).queue(group);
+    }),
+  );
+  await queue.define({ ordered: true });
+  // It holds up no job of its key, and is not replaced by those of end users.
+  const cron = await operator.publish(group, 'yearly', { key: 'B2', cron: '0 0 1 1 *' });
+  const jobs = [];
+  for (const author of [ada, bob, queue]) jobs.push(await author.add('first', { key: 'A1' }));
+  const other = await bob.add('other', { key: 'B2' });
+  // Jobs that only wait do not keep the order from changing.
+  assert.match((await command('define', group, '--order-across-authors')).stdout, /each key, across authors/);
+
+  const runs = [];
+  const paid = Promise.withResolvers();
+  t.after(paid.resolve);
+  const book = async ({ author, key, headers }) => {
+    runs.push(`${headers['grapevine-job-author'] ?? author} ${key}`);
+    if (key === 'A1' && author === 'ada') await paid.promise;
+    if (key === 'A1' && author === 'bob') throw new JobRejected('no card');
+  };
+  work(t, queue, book, { concurrency: 10 });
+  await other.result();
+  for (const job of jobs.slice(1)) assert.equal((await job.status()).why, 'key');
+  assert.deepEqual(runs.toSorted(), ['ada A1', 'bob B2']);
+  await assert.rejects(queue.define({ orderAcrossAuthors: false }), { code: 'GROUP_IN_USE' });
+  await queue.define({ ordered: true });
+  paid.resolve();
+  await jobs[2].result();
+  await command('redrive', group);
+  await until('the dead letter has run again', () => runs.length === 5);
+  assert.deepEqual(runs.slice(2), ['bob A1', 'operator A1', 'bob A1']);
+  assert.equal((await queue.job(cron.id).status()).state, 'waiting');
+});
+
+test('every API defines and shows the order across authors, which implies an order and ends with it', async () => {
+  const token = cluster.tokens.operator;
+  const name = newGroup();
+  const rest = (json) => request(`${cluster.gateway}/mobile/v1/queues/${name}`, { method: 'PATCH', token, json });
+  const orderIn = ({ ordered, orderAcrossAuthors, maxInFlight }) => [ordered, orderAcrossAuthors, maxInFlight];
+  assert.deepEqual(orderIn((await rest({ orderAcrossAuthors: true, maxInFlight: 7 })).body), [true, true, 7]);
+  assert.deepEqual(orderIn((await rest({ ordered: false })).body), [false, false, 7]);
+  assert.equal((await rest({ ordered: false, orderAcrossAuthors: true })).body.code, 'INVALID_ARGUMENT');
+  const query = `mutation { defineQueueGroup(name: "${name}", orderAcrossAuthors: true) { ordered orderAcrossAuthors maxInFlight } }`;
+  const { body } = await request(`${cluster.gateway}/web/graphql`, { token, json: { query } });
+  assert.deepEqual(orderIn(body.data.defineQueueGroup), [true, true, 7]);
+  const inspect = () => request(`${cluster.gateway}/grapevine.v1.Queues/Inspect`, { token, json: { group: name } });
+  assert.deepEqual(orderIn((await inspect()).body), [true, true, 7]);
+  await operator.queue(name).define({ orderAcrossAuthors: false });
+  assert.deepEqual(orderIn((await inspect()).body), [true, false, 7]);
 });

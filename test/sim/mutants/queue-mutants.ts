@@ -12,6 +12,7 @@ function mutant(name: string, file: string, find: string, replace: string, test?
 /** Ways to break the work queues. Each removes a rule on which their guarantees rest. */
 export const queueMutants: readonly Mutant[] = [
   mutant('orders claims by their arrival', 'claim-board.ts', '    if (!isHigher(claim, highest)) return;\n', ''),
+  mutant('orders the keys of each author by themselves', 'key-in-group.ts', 'writtenKey(storedKey)', 'storedKey'),
   mutant(
     'votes for a claim although it knows a higher one',
     'voter.ts',

@@ -63,7 +63,9 @@ export class QueueChecker {
 
   published(message: SimMessage, place: Place): void {
     this.counts.published++;
-    this.#tracked.set(nameOf(place), { message, place, attempt: 0, settledMs: undefined });
+    // Only runs whose groups are ordered across authors have the keys of end users.
+    const key = message.key?.replace(/^~\w+~/, '');
+    this.#tracked.set(nameOf(place), { message: { ...message, key }, place, attempt: 0, settledMs: undefined });
   }
 
   delivered(node: QueueNode, simGroup: SimGroup, delivery: Delivery): void {

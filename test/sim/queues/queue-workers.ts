@@ -17,6 +17,7 @@ export interface SimGroup {
   readonly topics: readonly string[];
   readonly filter?: { readonly author: string };
   readonly isOrdered: boolean;
+  readonly isOrderedAcrossAuthors?: boolean | undefined;
   readonly rateLimit?: RateLimit;
   /** Whether many of its jobs take longer than a lease. */
   readonly isSlow?: boolean;
@@ -57,8 +58,8 @@ export class QueueWorkers {
 
   /** Defines a group, however long it takes, and then calls back. */
   define(group: SimGroup, then: () => void): void {
-    const { topics, filter, isOrdered, rateLimit } = group;
-    const rules = { topics, filter, isOrdered, rateLimit, maxAttempts: 5 };
+    const { topics, filter, isOrdered, isOrderedAcrossAuthors, rateLimit } = group;
+    const rules = { topics, filter, isOrdered, isOrderedAcrossAuthors, rateLimit, maxAttempts: 5 };
     this.#request(group, this.#anyNode(), { type: 'define', rules }, (response) => {
       if (response?.type === 'defined') then();
       else this.#world.schedule(50, () => this.define(group, then));

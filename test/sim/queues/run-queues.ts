@@ -1,4 +1,5 @@
 import type { Priority } from '@grapevine/cluster-node/queues/core/message.ts';
+import { userKey } from '@grapevine/shared/contracts/user-key.ts';
 import { cancelOften } from './cancel-jobs.ts';
 import { ChangeChecker } from './change-checker.ts';
 import { BrokenPromise } from './queue-checker.ts';
@@ -23,6 +24,7 @@ const plainGroups: readonly SimGroup[] = [
   { name: 'mails', topics: ['mails'], isOrdered: false },
   { name: 'billing', topics: ['orders', 'refunds'], isOrdered: true },
 ];
+const sharedGroups = plainGroups.map((group) => ({ ...group, isOrderedAcrossAuthors: group.isOrdered || undefined }));
 const filteredGroups = plainGroups.map((group) => ({ ...group, filter: { author: 'ada' } }));
 /** A little less than is published, with a period that outlasts a change of the owner. */
 const limitedGroups = plainGroups.map((group) => ({
@@ -32,11 +34,12 @@ const limitedGroups = plainGroups.map((group) => ({
 const usualTopics = ['mails', 'orders', 'refunds', 'news'];
 
 /** Runs queues under faults, ends the faults, and checks that everything is settled. With every fourth seed, an operator changes further groups.
- * With two of five seeds, the groups have a filter, and with one a rate limit. With one of four, jobs are cancelled. `prepare` can plan more for the run. */
+ * With two of five seeds, the groups have a filter, with one a rate limit, and with one an order across authors.
+ * With one of four, jobs are cancelled. `prepare` can plan more for the run. */
 export function runQueues(seed: number, prepare?: (world: QueueWorld) => void): QueueRun {
   const voters = seed % 3 === 0 ? 5 : 3;
   const world = new QueueWorld(seed, voters + (seed % 2), voters);
-  const groups = [plainGroups, plainGroups, limitedGroups][seed % 5] ?? filteredGroups;
+  const groups = [plainGroups, sharedGroups, limitedGroups][seed % 5] ?? filteredGroups;
   const losesResults = seed % 16 === 10;
   prepare?.(world);
   try {
@@ -56,7 +59,12 @@ export function runQueues(seed: number, prepare?: (world: QueueWorld) => void): 
     }
     const hasOperator = seed % 4 === 0;
     if (hasOperator) for (const group of [replayedGroup, redefinedGroup]) operate(world, group);
-    publishOften(world, hasOperator ? [...usualTopics, replayedGroup.name, redefinedGroup.name] : usualTopics, 0);
+    publishOften(
+      world,
+      hasOperator ? [...usualTopics, replayedGroup.name, redefinedGroup.name] : usualTopics,
+      groups === sharedGroups,
+      0,
+    );
     // Among all other faults, few changes or results would find an owner.
     if (seed % 8 !== 4 && !losesResults) disturb(world);
     world.runUntil(faultsMs);
@@ -91,22 +99,23 @@ function waitUntilSettled(world: QueueWorld, groups: readonly SimGroup[]): void 
   throw new BrokenPromise('Q1', `${left.join(' and ')} were left ${calmMs} ms after the faults`);
 }
 
-function publishOften(world: QueueWorld, topics: readonly string[], id: number): void {
+function publishOften(world: QueueWorld, topics: readonly string[], hasEndUsers: boolean, id: number): void {
   const { random } = world;
   world.schedule(random.float() * 40, () => {
     if (world.isCalm) return;
     const node = anyOf(world.nodes, random.below(world.nodes.length));
     if (node.queues !== undefined) {
       const topic = anyOf(topics, random.below(topics.length));
-      const key = random.below(3) === 0 ? undefined : `key-${random.below(4)}`;
+      const written = random.below(3) === 0 ? undefined : `key-${random.below(4)}`;
       const priority = random.below(3) as Priority;
       const author = id % 4 === 0 ? 'bob' : 'ada';
+      const key = written !== undefined && hasEndUsers && id % 5 !== 0 ? userKey(author, written) : written;
       node.publish(
         { id, topic, key, author, priority, keepsResult: id % 3 !== 0 },
         random.below(6) === 0 ? random.below(3_000) : 0,
       );
     }
-    publishOften(world, topics, id + 1);
+    publishOften(world, topics, hasEndUsers, id + 1);
   });
 }
 

@@ -18,6 +18,7 @@ const groupSchema = z.object({
     })
     .nullable(),
   ordered: z.boolean(),
+  orderAcrossAuthors: z.boolean(),
   maxAttempts: z.number(),
   maxInFlight: z.number(),
   rateLimit: z.object({ jobs: z.number(), perMs: z.number() }).nullable(),
@@ -34,7 +35,7 @@ const groupSchema = z.object({
 export type QueueGroup = z.infer<typeof groupSchema>;
 
 const groupFields = `name topics filter { key author headers } ordered maxAttempts maxInFlight rateLimit { jobs perMs } maxDepth paused owner
-  depth oldestAt inFlight activity { waitingWorkers idleMs doneLastMinute } retrying deadLetters`;
+  orderAcrossAuthors depth oldestAt inFlight activity { waitingWorkers idleMs doneLastMinute } retrying deadLetters`;
 
 export const groupsSchema = z.object({
   queueGroups: z.object({ nodes: z.array(groupSchema), pageInfo: forwardSchema }),

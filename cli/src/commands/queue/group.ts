@@ -14,6 +14,7 @@ export const groupSchema = z.looseObject({
   topics: z.array(z.string()),
   filter: z.looseObject({}).optional(),
   ordered: z.boolean(),
+  orderAcrossAuthors: z.boolean().optional(),
   maxAttempts: z.int(),
   maxInFlight: z.int(),
   rateLimit: z.object({ jobs: z.int(), perMs: z.int() }).optional(),
@@ -40,7 +41,7 @@ export function settingsOf(group: Group): string {
   const parts = [
     `Reads ${topics.join(', ')}`,
     ...(filter === undefined ? [] : [`only ${printableJson(filter)}`]),
-    ...(ordered ? ['in order of each key'] : []),
+    ...(ordered ? [`in order of each key${group.orderAcrossAuthors === true ? ', across authors' : ''}`] : []),
     `${maxAttempts} attempts`,
     `at most ${maxInFlight} in flight`,
     ...(rateLimit === undefined ? [] : [`rate limit ${rateLimitText(rateLimit)}`]),

@@ -15,6 +15,7 @@ import { parseRateLimit } from './rate-limit.ts';
 interface DefineOptions extends TargetOptions, FilterOptions {
   readonly topic?: readonly string[];
   readonly ordered?: boolean;
+  readonly orderAcrossAuthors?: boolean;
   readonly maxAttempts?: number;
   readonly maxInFlight?: number;
   /** False ends the limit. */
@@ -43,6 +44,8 @@ export function addDefine(queue: Command, context: Context): void {
     )
     .option('--ordered', 'deliver messages with the same key in order, one at a time')
     .option('--no-ordered', 'deliver them independently (default)')
+    .option('--order-across-authors', 'like --ordered, and the same key of different end users is one key')
+    .option('--no-order-across-authors', 'each end user has keys of its own (default)')
     .option(
       '--max-attempts <count>',
       'failed attempts after which a message becomes a dead letter (default: 5)',
@@ -72,6 +75,7 @@ The filter belongs to the topics: with --topic and without --key, --author or --
 Exit codes: ${exitCodes.ok} defined · ${exitCodes.failed} refused · ${exitCodes.unreachable} unreachable · ${exitCodes.usage} wrong usage
 Examples:
   grapevine queue define audit --topic invoices refunds --ordered
+  grapevine queue define bookings --order-across-authors
   grapevine queue define invoices --max-attempts 10
   grapevine queue define mails --rate-limit 100/m --max-depth 10000
   grapevine queue define eu-invoices --topic invoices --header region=eu`,
@@ -85,6 +89,7 @@ Examples:
       topics,
       filter: filterOf(options),
       ordered,
+      orderAcrossAuthors: options.orderAcrossAuthors,
       maxAttempts,
       maxInFlight,
       rateLimit: rateLimit === false ? null : rateLimit,

@@ -9,6 +9,7 @@ import { traced } from '@grapevine/shared/telemetry/tracing/current-span.ts';
 import type { NodeFacade } from '../../node-facade.ts';
 import { decodeBody, type Handlers } from '../dispatcher.ts';
 import { type BatchRoute, type RequestBatchOptions, respondToEach } from '../request-batch.ts';
+import { requireNoCronKey } from './cron-keys.ts';
 
 const { path, scope } = operations.publish;
 
@@ -56,6 +57,7 @@ async function publish(
   request: PublishRequest,
 ): Promise<{ readonly status: 201 | 202; readonly body: PublishResponse }> {
   const messages = request.messages.map((draft, index) => draftAs(identity, draft, index));
+  requireNoCronKey(service.views, identity, messages);
   // The span covers the time in the queue, the flush and the wait for other nodes.
   const { acknowledged, results, token } = await traced(
     'publish',

@@ -73,6 +73,7 @@ export function queueHandlers(
         isRecovering,
         doubts: [...doubts],
         knowsAddedRules: true,
+        knowsOrderAcrossAuthors: true,
       };
     },
   };

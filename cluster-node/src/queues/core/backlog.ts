@@ -1,6 +1,7 @@
 import { covers, type Vector } from '@grapevine/shared/contracts/consistency-token.ts';
 import type { Now } from '../../replication/core/ports.ts';
 import type { GroupState } from './group-state.ts';
+import { keyInGroup } from './key-in-group.ts';
 import { KeyOverflow, type KeyProgress } from './key-overflow.ts';
 import { isEarlier, type Lane, type Message, type MessageReader, type Position } from './message.ts';
 import { PlaceMap } from './place-map.ts';
@@ -203,12 +204,19 @@ export class Backlog {
 
   #readAfter(after: Vector): ReturnType<MessageReader['read']> {
     const { topics, filter } = this.#state.rules;
-    return this.#reader.read(topics, after, readSize, (place) => this.#state.settledUntil(place), filter);
+    const read = this.#reader.read(topics, after, readSize, (place) => this.#state.settledUntil(place), filter);
+    return { ...read, positions: read.positions.map((position) => this.#withGroupKey(position)) };
   }
 
   #findOnDisk(place: Place): Position | undefined {
     const { topics, filter } = this.#state.rules;
-    return this.#reader.find(topics, place, filter);
+    const position = this.#reader.find(topics, place, filter);
+    return position && this.#withGroupKey(position);
+  }
+
+  #withGroupKey(position: Position): Position {
+    const key = keyInGroup(this.#state.rules, position.key);
+    return key === position.key ? position : { ...position, key };
   }
 
   /** Returns whether the message is new and not settled. */

@@ -105,5 +105,6 @@ function hasSameLimits(a: GroupRules, b: GroupRules): boolean {
 /** Whether two groups would deliver the same messages in the same order. */
 export function isSameReading(a: GroupRules, b: GroupRules): boolean {
   const hasSameTopics = a.topics.length === b.topics.length && a.topics.every((topic) => b.topics.includes(topic));
-  return hasSameTopics && a.isOrdered === b.isOrdered && JSON.stringify(a.filter) === JSON.stringify(b.filter);
+  const hasSameOrder = a.isOrdered === b.isOrdered && a.isOrderedAcrossAuthors === b.isOrderedAcrossAuthors;
+  return hasSameTopics && hasSameOrder && JSON.stringify(a.filter) === JSON.stringify(b.filter);
 }

@@ -35,6 +35,8 @@ export interface GroupRules {
   readonly filter?: MessageFilter | undefined;
   /** Whether messages with the same key are delivered in order, one at a time. */
   readonly isOrdered: boolean;
+  /** Whether keys count without their authors, so that `~ada~A1` and `~bob~A1` are one. Only with `isOrdered`. */
+  readonly isOrderedAcrossAuthors?: boolean | undefined;
   /** After this many failed attempts, a message moves to the dead-letter topic. */
   readonly maxAttempts: number;
   /** Messages that workers can have at the same time. */

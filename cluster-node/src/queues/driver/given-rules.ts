@@ -1,14 +1,18 @@
 import { definedOnly } from '@grapevine/shared/cluster-client/defined-only.ts';
 import { normalFilter } from '@grapevine/shared/contracts/message-filter.ts';
 import type { GroupSettings } from '@grapevine/shared/contracts/queue-api.ts';
+import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { GroupRules } from '../core/records.ts';
+import type { Vote } from './voters.ts';
 
 type Settings = Omit<GroupSettings, 'skipBeforeMs'>;
 
 /** Returns the rules that a request changes. One that it ends is undefined; those that it leaves out are absent. */
-export function givenRules({ topics, rateLimit, maxDepth, keepResults, ...others }: Settings): Partial<GroupRules> {
+export function givenRules(settings: Settings): Partial<GroupRules> {
+  const { topics, rateLimit, maxDepth, keepResults, isOrdered, orderAcrossAuthors, ...others } = settings;
   return {
     ...definedOnly(others),
+    ...givenOrder(isOrdered, orderAcrossAuthors),
     ...(topics !== undefined && { topics: [...new Set(topics)].sort() }),
     ...(rateLimit !== undefined && { rateLimit: rateLimit ?? undefined }),
     ...(maxDepth !== undefined && { maxDepth: maxDepth ?? undefined }),
@@ -16,8 +20,36 @@ export function givenRules({ topics, rateLimit, maxDepth, keepResults, ...others
   };
 }
 
-/** Returns the name of a setting that is turned on and that release 0.2.0 lacks. */
-export function addedSettingIn({ filter, rateLimit, maxDepth, keepResults }: Settings): string | undefined {
+/** An order across authors is an order: it turns `isOrdered` on, and ends with it. Throws `INVALID_ARGUMENT`. */
+function givenOrder(isOrdered: boolean | undefined, acrossAuthors: boolean | undefined): Partial<GroupRules> {
+  if (acrossAuthors === true) {
+    if (isOrdered !== false) return { isOrdered: true, isOrderedAcrossAuthors: true };
+    throw new GrapevineError(
+      'INVALID_ARGUMENT',
+      'orderAcrossAuthors: expected an ordered group, found ordered: false.',
+    );
+  }
+  const ends = acrossAuthors === false || isOrdered === false;
+  return { ...definedOnly({ isOrdered }), ...(ends && { isOrderedAcrossAuthors: undefined }) };
+}
+
+/** A setting that the nodes of earlier releases would not follow. */
+export interface AddedSetting {
+  readonly name: string;
+  /** The first release that has it. */
+  readonly release: string;
+  readonly isKnownTo: (vote: Vote) => boolean;
+}
+
+/** Returns the newest of the added settings that are turned on. */
+export function addedSettingIn(settings: Settings): AddedSetting | undefined {
+  const { filter, rateLimit, maxDepth, keepResults, orderAcrossAuthors } = settings;
+  if (orderAcrossAuthors === true) {
+    return { name: 'orderAcrossAuthors', release: '0.4.0', isKnownTo: (vote) => vote.knowsOrderAcrossAuthors === true };
+  }
   const added = { filter: normalFilter(filter), rateLimit, maxDepth, keepResults };
-  return Object.entries(added).find(([, value]) => value)?.[0];
+  const name = Object.entries(added).find(([, value]) => value)?.[0];
+  return name === undefined
+    ? undefined
+    : { name, release: '0.3.0', isKnownTo: (vote) => vote.knowsAddedRules === true };
 }

@@ -98,7 +98,7 @@ export class GroupReports {
   async #summary(group: string): Promise<GroupSummary> {
     const { driver, node } = this.#parts;
     const state = this.#stateOf(group);
-    const { topics, keepsResults = false, ...limits } = state.rules;
+    const { topics, keepsResults = false, isOrderedAcrossAuthors = false, ...limits } = state.rules;
     // Without enough voters, the owner cannot deliver.
     const ownerOrigin = driver.hasQuorum ? driver.queues.ownerOf(group) : undefined;
     const owner =
@@ -106,7 +106,12 @@ export class GroupReports {
     const { depth, oldestMs } = await this.#depths.of(state);
     const { depth: deadLetters } = await this.#depths.of(this.#stateOf(deadLetterTopic(group)));
     const inFlight = driver.queues.inFlight(group) ?? null;
-    const rules = { ...limits, topics: [...topics], keepResults: keepsResults };
+    const rules = {
+      ...limits,
+      topics: [...topics],
+      keepResults: keepsResults,
+      orderAcrossAuthors: isOrderedAcrossAuthors,
+    };
     const summary = { group, owner, ...rules, depth, oldestMs, retrying: state.retrying, deadLetters, inFlight };
     return inFlight === null ? summary : { ...summary, activity: this.#activity.of(group) };
   }

@@ -198,8 +198,8 @@ export class QueueDriver implements Stoppable {
     return this.#voters.survey();
   }
 
-  votersWithoutAddedRules(): Promise<string[]> {
-    return this.#voters.withoutAddedRules();
+  votersLacking(hasFeature: (vote: Vote) => boolean): Promise<string[]> {
+    return this.#voters.lacking(hasFeature);
   }
 
   now(): Now {

@@ -13,6 +13,8 @@ export interface Vote extends VoteResponse {
   readonly doubts: Doubts;
   /** Whether its release can deliver groups with a filter. */
   readonly knowsAddedRules?: boolean | undefined;
+  /** Whether its release can order a group across authors. */
+  readonly knowsOrderAcrossAuthors?: boolean | undefined;
 }
 
 /** Returns the vote of a member; undefined if it belongs to a release without work queues. Rejects if it does not respond in time. */
@@ -109,9 +111,11 @@ export class Voters {
     return { vectors, needed: majorityOf(voters.length) - ownVotes };
   }
 
-  /** Asks all running voters now. Returns the names of those whose release lacks the rules of `addedRulesSchema`. */
-  async withoutAddedRules(): Promise<string[]> {
-    return [...(await this.#askRunning())].flatMap(([name, vote]) => (vote?.knowsAddedRules === true ? [] : [name]));
+  /** Asks all running voters now. Returns the names of those whose vote does not show a feature. */
+  async lacking(hasFeature: (vote: Vote) => boolean): Promise<string[]> {
+    return [...(await this.#askRunning())].flatMap(([name, vote]) =>
+      vote !== undefined && hasFeature(vote) ? [] : [name],
+    );
   }
 
   /** Whether each running voter has responded or failed to. Until then, `available` lacks voters only because this node has just started. */

@@ -22,7 +22,9 @@ import { messageJson } from '../../storage/views/message-json.ts';
 import type { CompleteEntry } from '../../storage/views/stored-entry.ts';
 import type { Delivery, Outcome } from '../core/events.ts';
 import type { JobQuery, JobState } from '../core/job-states.ts';
-import { addedSettingIn, givenRules } from './given-rules.ts';
+import { keyInGroup } from '../core/key-in-group.ts';
+import type { GroupRules } from '../core/records.ts';
+import { type AddedSetting, addedSettingIn, givenRules } from './given-rules.ts';
 import { isGone } from './gone-messages.ts';
 import { GroupReports } from './group-reports.ts';
 import { JobControlRequests } from './job-control-requests.ts';
@@ -168,9 +170,10 @@ export class WorkerRequests implements QueueService {
     if (settings.topics?.includes(dead) === true) {
       throw new GrapevineError('INVALID_ARGUMENT', `topics: a group cannot read its own dead letters, ${dead}.`);
     }
+    const rules = givenRules(settings);
     const added = addedSettingIn(settings);
-    if (added !== undefined) await this.#requireAddedRules(added);
-    await this.#owner.confirmed({ type: 'define', group, rules: givenRules(settings), skipBeforeMs });
+    if (added !== undefined) await this.#requireKnownToVoters(added);
+    await this.#owner.confirmed({ type: 'define', group, rules, skipBeforeMs });
   }
 
   async remove(group: string): Promise<void> {
@@ -211,13 +214,13 @@ export class WorkerRequests implements QueueService {
     return response.type === 'jobs' ? response.states : [];
   }
 
-  /** Any voter can become the owner of a group, and one of release 0.2.0 would not follow this setting. */
-  async #requireAddedRules(setting: string): Promise<void> {
-    const old = await this.#parts.driver.votersWithoutAddedRules();
+  /** Any voter can become the owner of a group, and one of an earlier release would not follow this setting. */
+  async #requireKnownToVoters({ name, release, isKnownTo }: AddedSetting): Promise<void> {
+    const old = await this.#parts.driver.votersLacking(isKnownTo);
     if (old.length === 0) return;
     throw new GrapevineError(
       'INVALID_ARGUMENT',
-      `${setting}: expected release 0.3.0 on all voters; upgrade ${old.join(', ')} first.`,
+      `${name}: expected release ${release} on all voters; upgrade ${old.join(', ')} first.`,
     );
   }
 
@@ -239,19 +242,20 @@ export class WorkerRequests implements QueueService {
       void this.#parts.driver.request({ type: 'settle', group, settlements: [{ receipt: delivery, outcome }] });
       return undefined;
     }
-    const message = jobMessage(stored, runMs);
+    const rules = this.#parts.driver.queues.state(group)?.rules;
+    const message = jobMessage(stored, rules, runMs);
     const { idempotencyKey } = stored.entry;
     const job: Job = { message, receipt: receiptText(delivery), fencingToken: fencingToken(token), attempt, leaseMs };
-    const isAsked = asksForResult(message.headers) || this.#parts.driver.queues.state(group)?.rules.keepsResults;
+    const isAsked = asksForResult(message.headers) || rules?.keepsResults;
     if (isAsked === true && runMs === undefined) job.keepsResult = true;
     return idempotencyKey === undefined ? job : { ...job, idempotencyKey };
   }
 }
 
 /** The message as its worker gets it. `runMs`: the time of this run, if it is repeated. */
-function jobMessage(stored: CompleteEntry, runMs: number | undefined): Message {
+function jobMessage(stored: CompleteEntry, rules: GroupRules | undefined, runMs: number | undefined): Message {
   const message = messageJson(stored);
-  const key = jobKeyOf(message) ?? null;
+  const key = keyInGroup(rules, jobKeyOf(message)) ?? null;
   if (runMs === undefined) return key === message.key ? message : { ...message, key };
   return { ...message, key, headers: { ...message.headers, [runHeader]: new Date(runMs).toISOString() } };
 }

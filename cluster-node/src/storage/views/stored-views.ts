@@ -159,8 +159,11 @@ export class StoredViews implements Views {
       .toArray();
   }
 
-  *earlierOfKey(key: KeyOfTopic, before: TopicPlace): Generator<StoredEntry> {
-    for (const { origin, firstSeq, seq } of walkKey(this.#reader, key, { forward: false, from: before })) {
+  *earlierOfKey(key: KeyOfTopic, before?: TopicPlace): Generator<StoredEntry> {
+    for (const { origin, firstSeq, seq } of walkKey(this.#reader, key, {
+      forward: false,
+      ...(before && { from: before }),
+    })) {
       const stored = this.readable(origin, firstSeq, seq);
       if (stored !== undefined) yield stored;
     }

@@ -68,8 +68,11 @@ export interface Views {
    * message when a client retries. Only `id` itself if the message has no key or cannot be read. Throws `DataDamage` if a copy is damaged.
    */
   copiesOf(id: string): readonly string[];
-  /** The messages of a key that come before a place, newest first. Read them without an `await` in between. Throws `DataDamage`. */
-  earlierOfKey(key: KeyOfTopic, before: TopicPlace): IteratorObject<StoredEntry>;
+  /**
+   * The messages of a key, newest first: those that come before a place, or else all. Read them without an `await` in
+   * between. Throws `DataDamage`.
+   */
+  earlierOfKey(key: KeyOfTopic, before?: TopicPlace): IteratorObject<StoredEntry>;
   /** The number of messages whose erasure was requested: by anyone, and first by `requester`. */
   erasedCounts(requester: string): { readonly all: number; readonly own: number };
   /** A record that requests the erasure of the message, if this node has one. */

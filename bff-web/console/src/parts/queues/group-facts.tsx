@@ -28,7 +28,8 @@ export function GroupFigures({ group }: GroupProps) {
 }
 
 /** How a group was defined. */
-export function GroupSettings({ group: { topics, filter, ordered, maxAttempts, rateLimit } }: GroupProps) {
+export function GroupSettings({ group }: GroupProps) {
+  const { topics, filter, ordered, orderAcrossAuthors, maxAttempts, rateLimit } = group;
   const topicLinks = topics.map((topic, i) => (
     <span key={topic}>
       {i > 0 && ', '}
@@ -42,7 +43,7 @@ export function GroupSettings({ group: { topics, filter, ordered, maxAttempts, r
       facts={[
         ['Topics', topicLinks],
         ['Filter', filter === null ? 'none' : <Untrusted text={conditionsOf(filter)} />],
-        ['Order', ordered ? 'by key, one at a time' : 'none'],
+        ['Order', ordered ? `by key${orderAcrossAuthors ? ' across authors' : ''}, one at a time` : 'none'],
         ['Attempts', `at most ${count(maxAttempts)}`],
         ['Rate limit', rateLimit === null ? 'none' : rateOf(rateLimit)],
       ]}

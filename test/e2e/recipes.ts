@@ -1,0 +1,42 @@
+/** Runs the programs of the manual with the permissions that their readers would give them. */
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import process from 'node:process';
+import { promisify } from 'node:util';
+import { userToken } from '../fixtures/user-tokens.ts';
+import { root } from '../runner/test-files.ts';
+import type { Cluster } from './cluster.ts';
+
+export interface Recipe {
+  readonly code: string;
+  /** The `text` block that follows the code, if one does. */
+  readonly output: string | undefined;
+}
+
+/** Returns the `js` blocks of a page that name their scopes. */
+export async function recipesIn(page: string): Promise<Recipe[]> {
+  const blocks = (await readFile(join(root, page), 'utf8')).matchAll(/```js\n(.*?)```(?:\s+```text\n(.*?)```)?/gs);
+  return [...blocks]
+    .map(([, code = '', output]) => ({ code, output }))
+    .filter(({ code }) => code.includes('// Scopes: '));
+}
+
+/**
+ * Runs a program to its end and returns what it printed. After a comment `// Scopes: messages:post:rooms/*`, the
+ * variable in `token: process.env.ADA` gets a token of `ada` with just these scopes.
+ */
+export async function runRecipe(
+  cluster: Cluster,
+  code: string,
+  variables: Record<string, string> = {},
+): Promise<string> {
+  const env: NodeJS.ProcessEnv = { ...process.env, ...variables, GATEWAY: cluster.gateway };
+  const credentials = [...code.matchAll(/\/\/ Scopes: (.*)\n.*token: process\.env\.(\w+)/g)];
+  assert.equal(credentials.length, code.split('connect(').length - 1, 'each client names its scopes');
+  for (const [, scope = '', name = ''] of credentials) env[name] = await userToken(cluster, name.toLowerCase(), scope);
+  // Users install the package. Here, the sources take its place.
+  const program = ['--input-type=module', '--eval', code.replace('grapevine/client', '@grapevine/client/connect.ts')];
+  return (await promisify(execFile)(process.execPath, program, { cwd: root, env, timeout: 120_000 })).stdout;
+}
