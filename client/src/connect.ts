@@ -54,7 +54,13 @@ import { SignalPace } from './presence/signal-pace.ts';
 import { whenAwake } from './transport/waking.ts';
 import type { JobHandle, JobWaitOptions } from './queues/job-handle.ts';
 import { Outbox, type OutboxChange, type OutboxOptions, type RefusedMessage } from './publishing/outbox.ts';
-import { readState, type StateOptions, type StateSnapshot, type StateSource, TopicState } from './reading/topic-state.ts';
+import {
+  readState,
+  type StateOptions,
+  type StateSnapshot,
+  type StateSource,
+  TopicState,
+} from './reading/topic-state.ts';
 import { type MessageCopies, followExpirations } from './reading/expirations.ts';
 import { Presence, type PresenceChange, type PresenceOptions } from './presence/presence.ts';
 import { warnOfUnknown } from './unknown-options.ts';

@@ -1,13 +1,13 @@
-import { allVersionsText } from '@grapevine/shared/contracts/node-api.ts';
-import { expected } from '@grapevine/shared/contracts/expected.ts';
-import { z } from 'zod';
 import { encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
+import { expected } from '@grapevine/shared/contracts/expected.ts';
 import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
 import { hashSchema } from '@grapevine/shared/contracts/identifiers.ts';
+import { allVersionsText } from '@grapevine/shared/contracts/node-api.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { messageProofSchema } from '@grapevine/shared/contracts/proof.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { BffRequest } from '@grapevine/shared/http/bff-server.ts';
+import { z } from 'zod';
 import { sharedMessage } from '../cache-headers.ts';
 import { earlierToken, lookupToken, requiredConsistency, tokenJoiner } from '../contract/consistency-header.ts';
 import { readErrors } from '../contract/errors.ts';

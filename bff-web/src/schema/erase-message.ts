@@ -35,7 +35,12 @@ builder.mutationField('eraseMessage', (t) =>
     },
     extensions: { ...rules },
     resolve: async (_root, { id, allVersions, acks, timeoutMs }, { cluster, caller, consistency, reportToken }) => {
-      const wanted = { ids: [id], allVersions: allVersions || undefined, acks: acks ?? undefined, timeoutMs: timeoutMs ?? undefined };
+      const wanted = {
+        ids: [id],
+        allVersions: allVersions || undefined,
+        acks: acks ?? undefined,
+        timeoutMs: timeoutMs ?? undefined,
+      };
       const request = parseInput(eraseRequestSchema, wanted, 'eraseMessage');
       const { heldBy, token } = await cluster.erase(caller, { ...request, consistency });
       const joined = joinTokens(token, consistency === undefined ? undefined : decodeToken(consistency));

@@ -62,7 +62,8 @@ export function listOf<Body>(
     if (edit !== undefined) return { ...withBody(newest, edit), writtenAt, isEdited: true, isWaiting: true };
     // Two nodes can store one write, and the second copy is no edit.
     const write = newest.headers[writeHeader];
-    const isEdited = isEdit(newest) || (newest !== first && (write === undefined || write !== first.headers[writeHeader]));
+    const isEdited =
+      isEdit(newest) || (newest !== first && (write === undefined || write !== first.headers[writeHeader]));
     const known = listed.get(newest.id);
     if (known?.writtenAt.getTime() === +writtenAt && known.isEdited === isEdited && !known.isWaiting) return known;
     return { ...newest, writtenAt, isEdited, isWaiting: false };
@@ -70,7 +71,7 @@ export function listOf<Body>(
 }
 
 function withBody<Body>(message: Message<Body>, edit: UnsentMessage<Body>): Message<Body> {
-  const { bytes: _bytes, ...rest } = message;
+  const { bytes: _bytes, error: _error, sealed: _sealed, ...rest } = message;
   const { body, bytes, contentType, headers } = edit;
   return { ...rest, body, ...(bytes && { bytes }), contentType, headers };
 }

@@ -47,7 +47,12 @@ export class MessageWindow<Body> implements Model<WindowValue<Body>> {
   #want = (_count: number): void => undefined;
   readonly #loadOlder = (): void => this.#want(this.#messages.length + this.#selection.pageSize);
 
-  constructor({ client, writes }: Stores, selection: WindowSelection, host: ModelHost, initial: Page<Body> | undefined) {
+  constructor(
+    { client, writes }: Stores,
+    selection: WindowSelection,
+    host: ModelHost,
+    initial: Page<Body> | undefined,
+  ) {
     this.#client = client;
     this.#selection = selection;
     this.#host = host;

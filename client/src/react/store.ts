@@ -18,6 +18,8 @@ export interface Model<Value> {
   follow(signal: AbortSignal): Promise<void>;
   /** Called once for each burst of changes, so it may copy the data. */
   value(): Value | undefined;
+  /** True if it describes the client rather than its user's data, so that it goes on when the user has left. */
+  readonly outlastsUser?: boolean;
 }
 
 /** What a model gets from its store. */
@@ -36,7 +38,7 @@ export type CreateModel<Value> = (host: ModelHost) => Model<Value>;
 export type Follow<Value> = (show: (value: Value) => void, signal: AbortSignal) => Promise<void>;
 
 /** Returns a model that only keeps the last value of `follow`. */
-export function following<Value>(follow: Follow<Value>): CreateModel<Value> {
+export function following<Value>(follow: Follow<Value>, { outlastsUser = false } = {}): CreateModel<Value> {
   return ({ changed }) => {
     let last: Value | undefined;
     return {
@@ -47,6 +49,7 @@ export function following<Value>(follow: Follow<Value>): CreateModel<Value> {
           changed();
         }, signal),
       value: () => last,
+      outlastsUser,
     };
   };
 }
@@ -92,12 +95,14 @@ export class Store<Value> {
     this.#show();
   }
 
-  /** Like `readAgain`, but drops all data first. */
-  reset(): void {
+  /** Drops all data, and shows `error` until `readAgain` is called. */
+  forget(error: Error): void {
+    if (this.#model.outlastsUser) return;
     this.close();
     this.#life = new AbortController();
     this.#model = this.#createModel();
-    this.readAgain();
+    this.#error = error;
+    this.#show();
   }
 
   close(): void {
@@ -111,7 +116,10 @@ export class Store<Value> {
     const changed = (): void => {
       if (signal.aborted) return;
       // The upper bound is for a clock that was set back.
-      this.#timer ??= setTimeout(() => this.#show(), Math.min(frameMs, Math.max(0, this.#shownMs + frameMs - Date.now())));
+      this.#timer ??= setTimeout(
+        () => this.#show(),
+        Math.min(frameMs, Math.max(0, this.#shownMs + frameMs - Date.now())),
+      );
     };
     // A controlled input needs its new value within its event. Further writes of the same loop are shown together.
     const wrote = (): void => {

@@ -17,6 +17,8 @@ export class Stores {
   readonly writes: WaitingWrites;
   readonly #stores = new Map<string, Store<unknown>>();
   #permissions: object | undefined = {};
+  /** Changes of the token since the running check began, including its cause. */
+  #unchecked = 0;
 
   constructor(client: Grapevine, outbox: Outbox | undefined) {
     this.client = client;
@@ -31,7 +33,7 @@ export class Stores {
   /** Follows the client's token and the outbox, until the returned function is called. */
   start(): () => void {
     const stopWrites = this.writes.start();
-    const stopToken = this.client.watchToken(() => void this.#readAgain());
+    const stopToken = this.client.watchToken(() => void this.#afterTokenChange());
     return () => {
       stopWrites();
       stopToken();
@@ -62,19 +64,28 @@ export class Stores {
     };
   }
 
-  async #readAgain(): Promise<void> {
-    const permissions = {};
-    this.#permissions = permissions;
-    this.writes.show();
-    for (const store of this.#stores.values()) store.readAgain();
-    try {
-      // The client reports the same when its user has left. Any call tells the two apart.
-      await this.client.count('-');
-    } catch (error) {
-      if (permissions !== this.#permissions || !userIsGone.includes((error as GrapevineError).code)) return;
+  /**
+   * The client reports new permissions and a user who has left in the same way, and any call tells them apart. A refused
+   * call makes the client fetch another token and report that too, so the stores do not read unless this one works.
+   */
+  async #afterTokenChange(): Promise<void> {
+    if (this.#unchecked++ > 0) return;
+    const error = await this.client.count('-').then(
+      () => undefined,
+      (thrown: GrapevineError) => thrown,
+    );
+    const hasChangedAgain = this.#unchecked > 1;
+    this.#unchecked = 0;
+    if (error !== undefined && userIsGone.includes(error.code)) {
       this.#permissions = undefined;
       this.writes.hide();
-      for (const store of this.#stores.values()) store.reset();
+      for (const store of this.#stores.values()) store.forget(error);
+    } else if (hasChangedAgain) {
+      await this.#afterTokenChange();
+    } else {
+      this.#permissions = {};
+      this.writes.show();
+      for (const store of this.#stores.values()) store.readAgain();
     }
   }
 }

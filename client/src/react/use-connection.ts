@@ -12,7 +12,7 @@ export function useConnection(): { readonly isOnline: boolean; readonly error: G
   const client = useGrapevine();
   const { value: error } = useStore<GrapevineError | undefined>(
     ['connection'],
-    following(async (show, signal) => void whenAborted(signal, client.watchConnection(show))),
+    following(async (show, signal) => void whenAborted(signal, client.watchConnection(show)), { outlastsUser: true }),
   );
   return { isOnline: error === undefined, error };
 }

@@ -2,7 +2,8 @@ import { useMemo } from 'react';
 import { encodingHeader } from '../binary-body.ts';
 import type { Message, Page } from '../connect.ts';
 import type { BodyOf } from '../declared-types.ts';
-import { isBlob, isJsonType, kindOf, randomKey } from '../message.ts';
+import { isBlob, kindOf } from '../json-text.ts';
+import { isJsonType, randomKey } from '../message.ts';
 import { editHeader, type ListedMessage, type WaitingMessage } from './message-list.ts';
 import { initialWindow, MessageWindow, type WindowValue } from './message-window.ts';
 import { useStores } from './provider.ts';
@@ -28,7 +29,11 @@ interface Writes<Body> {
    * Replaces a message that has a key, in the same way. It keeps its headers unless `options` has others, and its content
    * type if the body stays of the same kind: text, JSON or bytes.
    */
-  readonly edit: (message: ListedMessage<Body>, body: Body | Blob | Uint8Array, options?: WriteOptions) => Promise<void>;
+  readonly edit: (
+    message: ListedMessage<Body>,
+    body: Body | Blob | Uint8Array,
+    options?: WriteOptions,
+  ) => Promise<void>;
   /**
    * Erases a message with all its versions, or rejects and changes nothing. Needs a connection, and the scope
    * `messages:erase` or, for own messages, `messages:post`. Rejects while an edit of it waits.
@@ -111,7 +116,8 @@ function ownHeaders({ headers = {} }: Partial<Message>): Record<string, string> 
 }
 
 /** Whether `body` is read back as it was written with the content type of `message`. A `Blob` has a type of its own. */
-function isSameKind({ bytes, contentType }: Message, body: unknown): boolean {
+function isSameKind({ bytes, contentType, error }: Message, body: unknown): boolean {
+  if (error !== undefined) return false;
   if (isBlob(body)) return bytes !== undefined && body.type === '';
   if (kindOf(body) === 'Uint8Array') return bytes !== undefined;
   return bytes === undefined && isJsonType(contentType) === (typeof body !== 'string');

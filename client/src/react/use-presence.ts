@@ -47,7 +47,11 @@ export function usePresence<State = unknown>(topic: string | undefined, state?: 
 
 /** Sends each new state, also the one after joining, which may have changed meanwhile. Returns why it was refused. */
 function useUpdate<State>(presence: Presence<State> | undefined, json: string | undefined): Error | undefined {
-  const [refusal, setRefusal] = useState<{ readonly presence: unknown; readonly json: string; readonly error: Error }>();
+  const [refusal, setRefusal] = useState<{
+    readonly presence: unknown;
+    readonly json: string;
+    readonly error: Error;
+  }>();
   useEffect(() => {
     if (json === undefined) return;
     presence?.update(JSON.parse(json)).then(

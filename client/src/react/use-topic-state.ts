@@ -47,7 +47,8 @@ export function useTopicState<Body = unknown, Name extends string = string>(
   );
   const writes = useMemo((): Pick<LiveState, 'set' | 'remove' | 'dismiss'> => {
     const write = (key: string, body: unknown, options: WriteOptions): Promise<void> => {
-      if (typeof key !== 'string' || key === '') throw new TypeError(`Expected a text as key, found ${JSON.stringify(key)}.`);
+      if (typeof key !== 'string' || key === '')
+        throw new TypeError(`Expected a text as key, found ${JSON.stringify(key)}.`);
       return stores.writes.publish(requireTopic(topic), key, body, options);
     };
     return {

@@ -17,10 +17,13 @@ export function useUser(): SignedInUser {
   const { session } = useGrapevine();
   const { value = loading } = useStore<SignedInUser>(
     ['user'],
-    following(async (show, signal) => {
-      const stop = session.watch((user) => show({ user, isLoading: false }));
-      whenAborted(signal, stop);
-    }),
+    following(
+      async (show, signal) => {
+        const stop = session.watch((user) => show({ user, isLoading: false }));
+        whenAborted(signal, stop);
+      },
+      { outlastsUser: true },
+    ),
   );
   return value;
 }

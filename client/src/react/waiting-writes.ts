@@ -1,5 +1,6 @@
 import type { Grapevine, Outbox, OutboxChange, PublishOptions, UnsentMessage } from '../connect.ts';
-import { draftOf, isBlob, randomKey, readDraft, unsentFrom } from '../message.ts';
+import { isBlob } from '../json-text.ts';
+import { draftOf, randomKey, readDraft, unsentFrom } from '../message.ts';
 import { InOrder } from './in-order.ts';
 import { type WaitingMessage, writeHeader } from './message-list.ts';
 

@@ -115,10 +115,7 @@ export class Subscriptions {
     this.#streams = streams;
   }
 
-  messages<Body>(
-    topics: Topics,
-    options: SubscribeOptions,
-  ): Subscription<LiveMessage<Body>> {
+  messages<Body>(topics: Topics, options: SubscribeOptions): Subscription<LiveMessage<Body>> {
     return this.follow(messageFeed, topics, options) as Subscription<LiveMessage<Body>>;
   }
 

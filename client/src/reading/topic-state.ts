@@ -138,7 +138,10 @@ export class TopicState<Body = unknown> {
     // An erasure has no key. An unknown message may have ended one, or replaced a message that was therefore skipped.
     if (!this.#isStale) {
       const waitMs = pauseMs(1, undefined) + this.#messages.size * pausePerKeyMs;
-      pause(waitMs, signal).then(() => run.abort(), () => undefined);
+      pause(waitMs, signal).then(
+        () => run.abort(),
+        () => undefined,
+      );
     }
     this.#isStale = true;
     return last && endOf(last);

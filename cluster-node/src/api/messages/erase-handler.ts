@@ -68,9 +68,14 @@ async function planForKey(
   const named = views.message(id)?.entry;
   if (named?.key === undefined) return undefined;
   const key = keyOfTopic(named.topic, named.key);
-  const latest = views.earlierOfKey(key, undefined).take(limits.idsPerRead).toArray();
+  const latest = views.earlierOfKey(key).take(limits.idsPerRead).toArray();
   if (!ofAnyAuthor) await requireSoleAuthor(views, key, author);
-  const before = ({ hlc, origin, seq }: TopicPlace): Versions => ({ author, ofAnyAuthor, key, before: { hlc, origin, seq } });
+  const before = ({ hlc, origin, seq }: TopicPlace): Versions => ({
+    author,
+    ofAnyAuthor,
+    key,
+    before: { hlc, origin, seq },
+  });
   const erased = latest.filter(({ entry }) => ofAnyAuthor || entry.author === author);
   return {
     ids: [...new Set([id, ...erased.map((version) => version.id)])],
@@ -88,7 +93,8 @@ async function requireSoleAuthor(views: Views, key: KeyOfTopic, author: string):
   for (let before: TopicPlace | undefined; ; await nextTurn()) {
     const part = views.earlierOfKey(key, before).take(limits.idsPerRead).toArray();
     if (part.some(({ entry }) => entry.author !== author && entry.body?.length !== 0)) {
-      const detail = 'Another author has written a version of this message. Erasing it requires the scope messages:erase.';
+      const detail =
+        'Another author has written a version of this message. Erasing it requires the scope messages:erase.';
       throw new GrapevineError('FORBIDDEN', detail);
     }
     if (part.length < limits.idsPerRead) return;

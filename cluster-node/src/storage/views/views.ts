@@ -69,10 +69,10 @@ export interface Views {
    */
   copiesOf(id: string): readonly string[];
   /**
-   * The messages of a key that come before a place, or all of them, newest first. Read them without an `await` in
+   * The messages of a key, newest first: those that come before a place, or else all. Read them without an `await` in
    * between. Throws `DataDamage`.
    */
-  earlierOfKey(key: KeyOfTopic, before: TopicPlace | undefined): IteratorObject<StoredEntry>;
+  earlierOfKey(key: KeyOfTopic, before?: TopicPlace): IteratorObject<StoredEntry>;
   /** The number of messages whose erasure was requested: by anyone, and first by `requester`. */
   erasedCounts(requester: string): { readonly all: number; readonly own: number };
   /** A record that requests the erasure of the message, if this node has one. */
