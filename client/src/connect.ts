@@ -10,8 +10,10 @@
 
 // biome-ignore-all assist/source/organizeImports: bundles keep this order, and compress 200 bytes better with it.
 import { requiring } from './reading/consistency.ts';
-import type { JobStatus } from './queues/job-status.ts';
-import { draftOf, isBlob, type Message, type PublishOptions, readDraft, type UnsentMessage } from './message.ts';
+import type { BodyFor, BodyOf, IfDeclared, JobPartOf } from './declared-types.ts';
+import type { JobStatus, NarrowedJobStatus } from './queues/job-status.ts';
+import { isBlob } from './json-text.ts';
+import { draftOf, type Message, type PublishOptions, readDraft, type UnsentMessage } from './message.ts';
 import { type AddOptions, type GroupReport, type GroupSettings, Queue, type WorkOptions } from './queues/queue.ts';
 import { Api, type ApiOptions, type CallOptions } from './transport/api.ts';
 import { OwnReads } from './reading/own-reads.ts';
@@ -28,7 +30,7 @@ import { readProof } from './reading/proofs.ts';
 import { type CountOptions, type MessageCount, readCount } from './reading/counts.ts';
 import { documents } from './documents.ts';
 import { Audit, type AuditNode, type LogHead } from './audit.ts';
-import { type Page, type PageFilter, type PageOptions, readPage } from './reading/pages.ts';
+import { type FromOneEnd, type Page, type PageFilter, type PageOptions, readPage } from './reading/pages.ts';
 import type { Session, SignInOptions, SignOutOptions } from './transport/cookie-session.ts';
 import { type Copies, type PublishAllOptions, type Published, publishDrafts } from './publishing/publishing.ts';
 import type { Job } from './queues/job.ts';
@@ -52,13 +54,21 @@ import { SignalPace } from './presence/signal-pace.ts';
 import { whenAwake } from './transport/waking.ts';
 import type { JobHandle, JobWaitOptions } from './queues/job-handle.ts';
 import { Outbox, type OutboxChange, type OutboxOptions, type RefusedMessage } from './publishing/outbox.ts';
-import { readState, TopicState } from './reading/topic-state.ts';
+import {
+  readState,
+  type StateOptions,
+  type StateSnapshot,
+  type StateSource,
+  TopicState,
+} from './reading/topic-state.ts';
+import { type MessageCopies, followExpirations } from './reading/expirations.ts';
 import { Presence, type PresenceChange, type PresenceOptions } from './presence/presence.ts';
 import { warnOfUnknown } from './unknown-options.ts';
 import { type SocketSource, Streams } from './transport/streams.ts';
 
 // biome-ignore lint/performance/noBarrelFile: this file is the package's entry, and users need the class to tell errors apart.
 export { type ErrorCode, GrapevineError } from './client-error.ts';
+export type { BodyFor, BodyOf, JobPartOf, QueueTypes, TopicTypes } from './declared-types.ts';
 export type { MessageFilter } from './message-filter.ts';
 export type { OutboxStorage } from './publishing/outbox-storage.ts';
 export type { DeadLetter, DeadLetterPage } from './queues/dead-letters.ts';
@@ -85,7 +95,9 @@ export type {
   LogHead,
   Member,
   Message,
+  MessageCopies,
   MessageCount,
+  NarrowedJobStatus,
   Outbox,
   OutboxChange,
   OutboxOptions,
@@ -107,6 +119,8 @@ export type {
   Signal,
   SignInOptions,
   SignOutOptions,
+  StateOptions,
+  StateSnapshot,
   SubscribeOptions,
   Subscription,
   TopicState,
@@ -125,10 +139,16 @@ export interface PublishCallOptions extends PublishOptions, Copies {
 }
 
 /** A message for `publishAll`. */
-export interface Publication extends PublishOptions {
-  readonly topic: string;
-  readonly body: unknown;
+export interface Publication<Name extends string = string> extends PublishOptions {
+  readonly topic: Name;
+  readonly body: BodyFor<Name>;
 }
+
+/** The messages for `publishAll`, each with the body that is declared for its topic. */
+type Publications<Names extends readonly string[]> = IfDeclared<
+  { readonly [Index in keyof Names]: Publication<Names[Index]> },
+  readonly Publication[]
+>;
 
 /** What became of a message of `publishAll`: it was stored with this id, or refused for good. */
 export type PublishResult =
@@ -136,6 +156,11 @@ export type PublishResult =
   | { readonly id?: undefined; readonly error: GrapevineError };
 
 export interface EraseOptions {
+  /**
+   * Also erases all other messages with the same key. With `messages:post`, it throws `FORBIDDEN` and erases nothing if
+   * another author has written one of them. Servers before 0.4.0 refuse it.
+   */
+  readonly allVersions?: boolean;
   /** Nodes that must have the erasure on disk before the call returns; 1 when absent. */
   readonly acks?: number;
   /** Ends the call. The message may have been erased. */
@@ -160,7 +185,7 @@ export class Grapevine {
   readonly #closing = new AbortController();
 
   constructor(options: ConnectOptions) {
-    warnOfUnknown(options, 'url', 'token', 'subject', 'onConnection', 'fetch', 'WebSocket');
+    warnOfUnknown(options, 'url', 'token', 'subject', 'onConnection', 'fetch', 'WebSocket', 'encryption');
     this.#api = new Api(options);
     this.#reads = new OwnReads(this.#api.coverage);
     this.#streams = new Streams(this.#api, options.WebSocket);
@@ -203,9 +228,14 @@ export class Grapevine {
    * Publishes text, bytes (`Uint8Array` or `Blob`), or another value as JSON. Retries safely: the message is stored once. Calls that are made at the same time share requests, and
    * each has its own result.
    */
-  async publish(topic: string, body: unknown, options: PublishCallOptions = {}): Promise<Published> {
+  async publish<Name extends string>(
+    topic: Name,
+    body: BodyFor<Name>,
+    options: PublishCallOptions = {},
+  ): Promise<Published> {
     const { acks, requireAcks, signal, ...rest } = options;
-    const draft = isBlob(body) ? await readDraft(topic, body, rest) : draftOf(topic, body, rest);
+    const { sealing } = this.#api;
+    const draft = sealing || isBlob(body) ? await readDraft(topic, body, rest, sealing) : draftOf(topic, body, rest);
     return this.#publisher.publish(draft, { acks, requireAcks }, signal);
   }
 
@@ -213,12 +243,14 @@ export class Grapevine {
    * Publishes up to 100 messages in one request. They keep their order. One that is refused does not affect the others: its result has the error.
    * Only `QUEUE_FULL` also applies to the later ones of its topic. Retries safely.
    */
-  async publishAll(
-    messages: readonly Publication[],
+  async publishAll<const Names extends readonly string[]>(
+    messages: Publications<Names>,
     { signal, ...rest }: PublishAllOptions & Pick<PublishCallOptions, 'signal'> = {},
   ): Promise<readonly PublishResult[]> {
     warnOfUnknown(rest, 'acks', 'requireAcks', 'inOrder', 'atomic');
-    const drafts = await Promise.all(messages.map(({ topic, body, ...options }) => readDraft(topic, body, options)));
+    const drafts = await Promise.all(
+      messages.map(({ topic, body, ...options }) => readDraft(topic, body, options, this.#api.sealing)),
+    );
     await unlessAborted(this.#subscriptions.started(), signal);
     const results = await publishDrafts(this.#api, drafts, rest, this.#call(signal));
     return results.map((result) =>
@@ -232,9 +264,12 @@ export class Grapevine {
    * Messages of a topic that are published after `ready`, or by this client after this call, each exactly once. Reconnects by itself and continues
    * at any node. Ends with the loop, or with `signal`. Also takes a pattern or a list: `subscribe('rooms/*', { filter: { author: 'ada' } })`.
    */
-  subscribe<Body = unknown>(topics: Topics, options: SubscribeOptions = {}): Subscription<LiveMessage<Body>> {
+  subscribe<Body = unknown, const Name extends Topics = Topics>(
+    topics: Name,
+    options: SubscribeOptions = {},
+  ): Subscription<LiveMessage<BodyOf<Name, Body>>> {
     warnOfUnknown(options, 'since', 'signal', 'filter', 'newestPerKey', 'failIfExpired');
-    return this.#subscriptions.messages<Body>(topics, options);
+    return this.#subscriptions.messages(topics, options);
   }
 
   /**
@@ -246,11 +281,29 @@ export class Grapevine {
     return this.#subscriptions.erasures(topics, options);
   }
 
+  /**
+   * The ids of your copies of a topic's messages that retention has removed, until `signal` is aborted. Pass the token
+   * of copies that another client has read as `since`. Ends at once with servers before 0.4.0.
+   */
+  expirations(
+    topic: string,
+    copies: MessageCopies,
+    { since, signal }: Pick<SubscribeOptions, 'since' | 'signal'> = {},
+  ): AsyncGenerator<readonly string[], void> {
+    if (since !== undefined) this.#api.coverage.add(since);
+    const read = (page: PageOptions) => this.messages(topic, page);
+    return followExpirations(this.#transports, topic, read, copies, endedBy(this.#closing.signal, signal));
+  }
+
   /** A page of a topic. It includes everything that this client published before. With `filter: { key }`, it is the history of that key. */
-  async messages<Body = unknown>(topic: string, { signal, ...selection }: PageOptions = {}): Promise<Page<Body>> {
+  async messages<Body = unknown, Name extends string = string, Options = PageOptions>(
+    topic: Name,
+    options?: FromOneEnd<Options>,
+  ): Promise<Page<BodyOf<Name, Body>>> {
+    const { signal, ...selection }: PageOptions = options ?? {};
     warnOfUnknown(selection, 'first', 'after', 'last', 'before', 'filter', 'newestPerKey');
     return this.#reads.read(
-      (consistencyToken, call) => readPage<Body>(this.#api, { ...selection, topic, consistencyToken }, call),
+      (consistencyToken, call) => readPage(this.#api, { ...selection, topic, consistencyToken }, call),
       this.#call(signal),
     );
   }
@@ -277,12 +330,13 @@ export class Grapevine {
    * With `messages:post`, the earlier versions of its key are erased too. Retries safely. Throws `NOT_FOUND` if there is none that this client may erase.
    */
   async erase(id: string, options: EraseOptions = {}): Promise<{ readonly heldBy: number }> {
-    warnOfUnknown(options, 'acks', 'signal');
-    const { acks, signal } = options;
+    warnOfUnknown(options, 'allVersions', 'acks', 'signal');
+    const { allVersions, acks, signal } = options;
+    const document = allVersions ? documents.eraseVersions : documents.erase;
     type Data = { readonly eraseMessage: { readonly heldBy: number; readonly consistencyToken: string } };
     // With the token, the node has all earlier versions that this client knows.
     const { eraseMessage } = await this.#reads.read(
-      (required, call) => this.#api.graphql<Data>(documents.erase, { id, acks }, call, requiring(required)),
+      (required, call) => this.#api.graphql<Data>(document, { id, acks }, call, requiring(required)),
       this.#call(signal),
     );
     this.#api.coverage.add(eraseMessage.consistencyToken);
@@ -293,10 +347,19 @@ export class Grapevine {
    * The state of a topic: the newest message of each key. Reads all of it, 100 messages at a time. `changes` of the result keeps it up to
    * date.
    */
-  async state<Body = unknown>(topic: string, options: Pick<PageOptions, 'signal'> = {}): Promise<TopicState<Body>> {
-    warnOfUnknown(options, 'signal');
-    const read = (signal: AbortSignal | undefined) => readState((page) => this.messages<Body>(topic, page), signal);
-    return new TopicState(topic, this.#subscriptions, await read(options.signal), read);
+  async state<Body = unknown, Name extends string = string>(
+    topic: Name,
+    options: StateOptions<BodyOf<Name, Body>> = {},
+  ): Promise<TopicState<BodyOf<Name, Body>>> {
+    warnOfUnknown(options, 'snapshot', 'signal');
+    const source: StateSource<BodyOf<Name, Body>> = {
+      page: (page) => this.messages<Body, Name>(topic, page),
+      messages: (from) => this.subscribe<Body, Name>(topic, from),
+      erasures: (from) => this.erasures(topic, from),
+      expirations: (copies, from) => this.expirations(topic, copies, from),
+      closing: this.#closing.signal,
+    };
+    return new TopicState(source, options.snapshot ?? (await readState(source.page, options.signal)));
   }
 
   /** The names of all topics that this client may read. */
@@ -362,7 +425,9 @@ export class Grapevine {
    * The work queue of a group. Each message goes to one of its workers. A group that was not defined reads the topic with its own name, so publish
    * to `invoices` and work on `queue('invoices')`.
    */
-  queue(group: string): Queue {
+  queue<Group extends string>(
+    group: Group,
+  ): Queue<JobPartOf<Group, 'body'>, JobPartOf<Group, 'result'>, JobPartOf<Group, 'progress'>> {
     const parts = { api: this.#api, watcher: this.#jobs, publish: this.publish.bind(this) };
     return new Queue(parts, group, this.#closing.signal);
   }

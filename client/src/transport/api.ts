@@ -1,6 +1,7 @@
 import { errorFrom, GrapevineError } from '../client-error.ts';
 import { documents } from '../documents.ts';
 import { Coverage } from '../reading/consistency.ts';
+import { type Encryption, type Sealing, sealingOf } from '../sealing.ts';
 import { ConnectionState } from './connection-state.ts';
 import { CookieSession, sessionHeader } from './cookie-session.ts';
 import { Credentials, type TokenSource } from './credentials.ts';
@@ -48,6 +49,8 @@ export interface ApiOptions {
   readonly onConnection?: (error: GrapevineError | undefined) => void;
   /** Replaces the platform's `fetch`. */
   readonly fetch?: typeof fetch;
+  /** Encrypts the bodies of some topics. `encryption` of `grapevine/encryption` returns it. */
+  readonly encryption?: Encryption | undefined;
 }
 
 export interface Call {
@@ -83,6 +86,8 @@ export class Api {
   readonly session: CookieSession | undefined;
   /** The gateway's address, without a slash at the end. */
   readonly url: string;
+  /** Undefined for a client without encryption. */
+  readonly sealing: Sealing | undefined;
   readonly #fetch: Fetch;
   /** Makes the requests time out that have no response yet and will be sent again. */
   readonly #unanswered = new Set<() => void>();
@@ -108,6 +113,7 @@ export class Api {
     this.session = session;
     this.credentials = new Credentials(session ? () => session.tag() : token, options.subject, session !== undefined);
     this.#fetch = fetch;
+    this.sealing = sealingOf(options);
   }
 
   /** Makes the smallest call, once. */
