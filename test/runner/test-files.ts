@@ -28,6 +28,7 @@ const longest = [
 
 /** Beside other files, these take several times as long, and come near their deadlines. */
 const saturating = [
+  'test/e2e/board/board.long.test.ts',
   'test/e2e/http2/http2.long.test.ts',
   'test/e2e/end-users/nobody-stops-anybody.long.test.ts',
   'test/e2e/package/git-address.long.test.ts',
