@@ -45,7 +45,14 @@ const inPrograms = await bundle({
     code.replaceAll('import.meta.url', `new URL('../../${relative(root, path)}', import.meta.url)`),
 });
 const inLibraries = await buildLibraries(output);
-const bundled = packagesOf([...inPrograms, ...inLibraries]);
+// Unlike the other programs, it runs on the application's own Node, and so shares no code with them.
+const inKeeper = await bundle({
+  entries: { 'testing/keeper-main': join(import.meta.dirname, 'keeper-main.ts') },
+  dir: output,
+  platform: 'node',
+  shared: 'testing/[name]-[hash].js',
+});
+const bundled = packagesOf([...inPrograms, ...inLibraries, ...inKeeper]);
 writeLicenses(output, bundled);
 writeBillOfMaterials(output, manifest, [...bundled, ...packagesOfConsole(join(root, 'bff-web/console/dist'))]);
 for (const asset of globSync(assets, { cwd: root })) {

@@ -8,6 +8,8 @@ export interface BundleOptions {
   readonly entries: Readonly<Record<string, string>>;
   readonly dir: string;
   readonly platform: 'node' | 'neutral';
+  /** Default: `esm`. Files in CommonJS end in `.cjs`. */
+  readonly format?: 'esm' | 'cjs';
   /** Name pattern of files with code that several entries use. */
   readonly shared: string;
   /** Writes source maps. They name each source by its path in the repository, and contain its text only if `sources` is chosen. */
@@ -23,6 +25,7 @@ export async function bundle({
   entries,
   dir,
   platform,
+  format = 'esm',
   shared,
   maps,
   define = {},
@@ -52,7 +55,10 @@ export async function bundle({
   });
   const { output } = await build.write({
     dir,
-    format: 'esm',
+    format,
+    entryFileNames: format === 'esm' ? '[name].js' : '[name].cjs',
+    // Jest runs CommonJS without support for `import()`.
+    dynamicImportInCjs: false,
     chunkFileNames: shared,
     sourcemap: maps !== undefined,
     sourcemapExcludeSources: maps !== 'sources',

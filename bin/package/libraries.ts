@@ -10,6 +10,9 @@ const libraries = [
   { name: 'client', entry: 'client/src/connect.ts', platform: 'neutral' },
   { name: 'client-for-node', entry: 'bin/package/client-for-node.ts', platform: 'node' },
   { name: 'react', entry: 'client/src/react/hooks.ts', platform: 'neutral' },
+  { name: 'encryption', entry: 'client/src/encryption/encryption.ts', platform: 'neutral' },
+  // As deep as its source, so that `../..` is the package in both.
+  { name: 'testing/testing', entry: 'bin/package/testing.ts', platform: 'node' },
   { name: 'server', entry: 'bin/package/server.ts', platform: 'neutral' },
   { name: 'verifier', entry: 'bin/package/verifier.ts', platform: 'neutral' },
 ] as const;
@@ -23,6 +26,8 @@ export async function buildLibraries(dist: string): Promise<string[]> {
   for (const { name, entry, platform } of libraries) {
     const entries = { [name]: join(root, entry) };
     bundled.push(...(await bundle({ entries, dir: dist, platform, shared: '[name]-[hash].js', maps: 'sources' })));
+    // For loaders that cannot `require` a module, such as that of Jest.
+    await bundle({ entries, dir: dist, platform, format: 'cjs', shared: '[name]-[hash].cjs' });
   }
   writeDeclarations(dist);
   return bundled;

@@ -23,6 +23,8 @@ export interface Encryption {
 export interface Sealing {
   /** Calls that are made in one turn of the event loop end together, and all calls end in their order. */
   seal(draft: Draft): Promise<Draft>;
+  /** Undoes `seal`. Never rejects: a draft whose key is gone stays sealed, and can still be sent. */
+  unseal(draft: Draft): Promise<Draft>;
   /** Opens the messages among `items`. Never rejects: one that cannot be opened gets an `error`. */
   openAll<Item>(items: readonly Item[]): Promise<readonly Item[]>;
   /** Opens a job in place. Throws its `error`, or why its result could not be sealed. */

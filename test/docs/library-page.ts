@@ -14,6 +14,16 @@ const modules = [
   },
   { name: 'grapevine/react', source: 'client/src/react/hooks.ts', purpose: 'Hooks for the client.' },
   {
+    name: 'grapevine/encryption',
+    source: 'client/src/encryption/encryption.ts',
+    purpose: 'Encrypts bodies and results with keys that the cluster never sees.',
+  },
+  {
+    name: 'grapevine/testing',
+    source: 'bin/package/testing.ts',
+    purpose: "Starts Grapevine for an application's tests.",
+  },
+  {
     name: 'grapevine/server',
     source: 'bin/package/server.ts',
     purpose: 'For backends that sign tokens, and for services behind the gateway.',

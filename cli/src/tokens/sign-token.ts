@@ -1,4 +1,3 @@
-import { toBase64Url } from '@grapevine/shared/contracts/base64url.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import { importJWK, SignJWT } from 'jose';
@@ -16,7 +15,7 @@ export interface TokenClaims {
 
 /**
  * Returns a JWT (RFC 7519) for the gateway, with `iss`, `aud`, `sub`, `scope` (separated by spaces), `iat`, `exp` and
- * `jti`.
+ * `jti`. For `grapevine/testing`, it also runs on Node 20.
  */
 export async function signToken(
   claims: TokenClaims,
@@ -33,6 +32,6 @@ export async function signToken(
     .setSubject(claims.subject)
     .setIssuedAt(now)
     .setExpirationTime(now + claims.ttlSeconds)
-    .setJti(toBase64Url(random.bytes(16)))
+    .setJti(Buffer.from(random.bytes(16)).toString('base64url'))
     .sign(await importJWK(key, algorithm));
 }

@@ -29,6 +29,13 @@ export class TopicSealing implements Sealing {
     return this.#turns.add(sealing());
   }
 
+  async unseal(draft: Draft): Promise<Draft> {
+    const { topic, body, contentType, headers = {}, idempotencyKey } = draft;
+    if (contentType !== sealedType) return draft;
+    const plain = await openBody(this.#keyring, topic, body, headers).catch(() => undefined);
+    return { ...draft, ...plain, idempotencyKey };
+  }
+
   openAll<Item>(items: readonly Item[]): Promise<readonly Item[]> {
     return Promise.all(items.map((item) => (isMessage(item) ? this.#open(item) : item)));
   }

@@ -90,7 +90,9 @@ export class Outbox {
   async publish<Name extends string>(topic: Name, body: BodyFor<Name>, options: PublishOptions = {}): Promise<void> {
     // Reading a `Blob` or writing to the storage takes time, in which a later message must not be sent.
     const earlier = this.#storing;
-    const storing = Promise.all([readDraft(topic, body, options), earlier]).then(([draft]) => this.#store(draft));
+    const storing = Promise.all([readDraft(topic, body, options, this.#api.sealing), earlier]).then(([draft]) =>
+      this.#store(draft),
+    );
     this.#storing = storing.catch(() => earlier);
     await storing;
   }
@@ -98,7 +100,9 @@ export class Outbox {
   /** The messages that wait to be sent, oldest first, including those of other tabs. */
   async waiting(): Promise<readonly UnsentMessage[]> {
     const texts = await Promise.all((await this.#keys()).map((key) => this.#storage.getItem(key)));
-    return texts.flatMap((text) => (text === null ? [] : unsentFrom(JSON.parse(text))));
+    return Promise.all(
+      texts.filter((text) => text !== null).map(async (text) => unsentFrom(await this.#plain(JSON.parse(text)))),
+    );
   }
 
   /** Calls `listener` for each message that this tab stores, sends or finds refused. Returns a function that ends this. */
@@ -130,9 +134,10 @@ export class Outbox {
     const prefix = await this.#prefix();
     if (prefix === undefined) throw new GrapevineError('SIGNED_OUT', 'No user has signed in.');
     await this.#learnUser();
+    const plain = await this.#plain(draft);
     // The key at the end tells apart what two tabs store in the same moment.
     await this.#storage.setItem(`${prefix}${place}${this.#author}/${draft.idempotencyKey}`, JSON.stringify(draft));
-    this.#report('waiting', draft);
+    this.#report('waiting', plain);
     void this.#send();
   }
 
@@ -200,12 +205,18 @@ export class Outbox {
         continue;
       }
       const refusal = error === undefined ? undefined : errorFrom(error, 'The message was refused.');
-      if (refusal !== undefined) await this.#refuse(draft, refusal);
+      const plain = await this.#plain(draft);
+      if (refusal !== undefined) await this.#refuse(plain, refusal);
       await this.#storage.removeItem(key);
-      this.#report(refusal === undefined ? 'sent' : 'refused', draft, refusal);
+      this.#report(refusal === undefined ? 'sent' : 'refused', plain, refusal);
     }
     if (failure !== undefined) throw failure;
     return true;
+  }
+
+  /** With encryption, the storage has only sealed drafts, and the application gets them as it wrote them. */
+  #plain(draft: Draft): Draft | Promise<Draft> {
+    return this.#api.sealing?.unseal(draft) ?? draft;
   }
 
   /** Listeners run in microtasks of their own, so that their errors do not stop the outbox. */

@@ -7,12 +7,13 @@ import { after, before, test } from 'node:test';
 import { promisify } from 'node:util';
 import { writeDeclarations } from '../../../bin/package/libraries.ts';
 import manifest from '../../../package.json' with { type: 'json' };
+import { codeBlocks } from '../../fixtures/code-blocks.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { root } from '../../runner/test-files.ts';
 import { typedProgram, untypedProgram } from './typed-programs.ts';
 
 const compilers = { 5: 'test/node_modules/typescript/bin/tsc', 7: 'node_modules/typescript/bin/tsc' };
-const programs = { untyped: untypedProgram, typed: typedProgram };
+const programs = { untyped: untypedProgram, typed: typedProgram, "manual's": codeBlocks('docs/types.md', 'ts')[0] };
 let project: Awaited<ReturnType<typeof temporaryFolder>>;
 
 before(async () => {
@@ -49,7 +50,7 @@ for (const [version, compiler] of Object.entries(compilers)) {
       const found = [...stdout.matchAll(/^(\S+)\((\d+),\d+\): error/gm)].map(([, file, line]) =>
         file === 'program.ts' ? lines[line - 1] : file,
       );
-      const expected = lines.filter((_line, i) => lines[i - 1] === '// wrong');
+      const expected = lines.filter((_line, i) => ['// wrong', '// This does not compile:'].includes(lines[i - 1]));
       assert.deepEqual([...new Set(found)], expected, `${found.filter((one) => !expected.includes(one))}\n${stdout}`);
     });
   }

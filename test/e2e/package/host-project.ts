@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { type ChildProcessByStdio, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { existsSync } from 'node:fs';
 import { mkdir, symlink, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -95,7 +96,7 @@ export class HostProject implements AsyncDisposable {
     for (const name of names) {
       const link = join(this.path, 'node_modules', name);
       await mkdir(dirname(link), { recursive: true });
-      await symlink(join(root, 'node_modules', name), link);
+      if (!existsSync(link)) await symlink(join(root, 'node_modules', name), link);
     }
   }
 

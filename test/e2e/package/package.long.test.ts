@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { globSync, readFileSync } from 'node:fs';
-import { readdir, readFile, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
@@ -21,6 +21,7 @@ import { checkLinks } from '../../tidy/links.ts';
 import { makeSourceTree } from '../../tidy/source-tree.ts';
 import { followFirstPage } from './first-page.ts';
 import { HostMachine, type HostProject } from './host-project.ts';
+import { testingExamples, testRunners } from './test-runners.ts';
 
 const node = join(root, 'node_modules/.bin/node');
 const resources = new AsyncDisposableStack();
@@ -171,13 +172,47 @@ test('a copy of the chat example runs in a project with the packages that the li
   }
 });
 
+test("the examples of the testing guide pass with node:test, Vitest and Jest, on the machine's Node", async () => {
+  await using fresh = await installPackage();
+  await fresh.run('npm', 'install', '--no-audit', '--no-fund', '--ignore-scripts', '--save-dev', ...testRunners);
+  const temporary = join(fresh.path, 'temporary');
+  await mkdir(temporary);
+  const examples = testingExamples();
+  assert.equal(examples.length, 3);
+  for (const { file, command, code } of examples) {
+    await fresh.run('npm', 'pkg', ...(code.includes('require(') ? ['delete', 'type'] : ['set', 'type=module']));
+    await writeFile(join(fresh.path, file), code);
+    const { stdout, stderr } = await fresh.run('env', `TMPDIR=${temporary}`, 'NO_COLOR=1', ...command.split(' '));
+    assert.match(stdout + stderr, /pass 1\b|Tests:? +1 passed/, command);
+    assert.deepEqual(globSync('grapevine-*', { cwd: temporary }), [], command);
+  }
+});
+
+test('the library alone says that it cannot start a server', async () => {
+  const program = "await (await import('grapevine/testing')).startGrapevine();";
+  await assert.rejects(libraryProject.run('node', '--input-type=module', '--eval', program), /the complete package/);
+});
+
+test('every library can be required, and is then the imported one unless Node cannot require modules', async () => {
+  await project.link('react');
+  const program = `
+    const names = ${JSON.stringify(Object.keys(complete.exports).filter((name) => name !== './package.json'))};
+    Promise.all(names.map((name) => name.replace('.', 'grapevine')).map(async (name) => {
+      const [required, imported] = [require(name), await import(name)];
+      const exported = Object.keys(imported);
+      assert.deepEqual(Object.keys(required).sort(), exported);
+      assert.equal(required[exported[0]] === imported[exported[0]], process.features.require_module, name);
+    }));`;
+  for (const flags of [[], ['--no-experimental-require-module']]) await project.run(node, ...flags, '--eval', program);
+});
+
 test('importing the libraries adds nothing to Uint8Array, whose methods other packages detect', async () => {
   const program = `
     for (const name of ['fromHex', 'fromBase64']) delete Uint8Array[name];
     for (const name of ['toHex', 'toBase64']) delete Uint8Array.prototype[name];
     const names = () => [Uint8Array, Uint8Array.prototype].flatMap(Object.getOwnPropertyNames);
     const before = names();
-    for (const name of ['client', 'server', 'verifier']) await import('grapevine/' + name);
+    for (const name of ['client', 'encryption', 'testing', 'server', 'verifier']) await import('grapevine/' + name);
     console.log(JSON.stringify(names().filter((name) => !before.includes(name))));`;
   assert.deepEqual(JSON.parse((await project.run('node', '--input-type=module', '--eval', program)).stdout), []);
 });
@@ -187,6 +222,10 @@ test("the libraries of both packages, and the examples of the library's README, 
     import { connect, GrapevineError } from 'grapevine/client';
     import { IdentityError, identityVerifier, scopes } from 'grapevine/server';
     import { verifyMessageProof } from 'grapevine/verifier';
+    import { encryption } from 'grapevine/encryption';
+    import { startGrapevine } from 'grapevine/testing';
+    await using server = await startGrapevine();
+    connect({ url: server.url, encryption: encryption({ topics: ['a/*'], keys: { a: new Uint8Array(32) }, keyId: 'a' }) });
     const grapevine = connect({ url: 'https://grapevine.example.org', token: () => 'fresh' });
     for await (const { body } of grapevine.subscribe<{ crates: number }>('orders/eu')) body.crates.toFixed();
     const verdict = verifyMessageProof(await grapevine.proof('id'));
@@ -222,7 +261,8 @@ test('the client library is small in a bundle', async (t) => {
   await project.run(node, bundler, 'page.js', '--platform', 'browser', '--minify', '--file', 'bundle.js');
   const { length } = gzipSync(await readFile(join(project.path, 'bundle.js')));
   t.diagnostic(`${length} bytes compressed`);
-  assert.ok(length > 1_000 && length < 20_000, `${length} bytes compressed`);
+  assert.ok(length > 1_000 && length <= 22_000, `${length} bytes compressed`);
+  assert.doesNotMatch(await readFile(join(project.path, 'bundle.js'), 'utf8'), /AES-GCM/);
   // Servers such as that of docs/examples/web send the file that Node resolves to browsers.
   const forNode = await readFile(join(project.path, 'node_modules/grapevine/dist/client-for-node.js'), 'utf8');
   assert.doesNotMatch(forNode, /^import\b/m);
