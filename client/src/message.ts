@@ -77,6 +77,10 @@ const optionNames = Object.keys({
   priority: true,
 } satisfies Record<keyof PublishOptions, true>);
 
+export function isJsonType(contentType: string): boolean {
+  return jsonTypes.test(contentType);
+}
+
 /** Like `draftOf`, also for a `Blob` and with encryption, which take a moment. */
 export async function readDraft(
   topic: string,
