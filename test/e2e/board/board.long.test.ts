@@ -157,10 +157,10 @@ test('two users contest 100 seats while the node that delivers their bookings is
   await using ada = await signIn('ada');
   await using bob = await signIn('bob');
   const seatsOf = (page) => page.locator('.seats button');
-  // Row by row and in turns, so that the two bookings of a seat are near each other, and both users win some.
-  for (let row = 0; row < 10; row++) {
-    for (const page of row % 2 === 0 ? [ada, bob] : [bob, ada]) {
-      await seatsOf(page).evaluateAll((all, row) => all.slice(row * 10, row * 10 + 10).map((one) => one.click()), row);
+  // Five seats at a time: without the order, a worker that runs ten jobs would run both bookings of a seat together.
+  for (let first = 0; first < 100; first += 5) {
+    for (const page of first % 10 === 0 ? [ada, bob] : [bob, ada]) {
+      await seatsOf(page).evaluateAll((all, at) => all.slice(at, at + 5).map((one) => one.click()), first);
     }
   }
   await until('all bookings wait', async () => (await bookings.inspect()).depth === 200, timeout);
@@ -195,7 +195,7 @@ test('two users contest 100 seats while the node that delivers their bookings is
   assert.ok(refunds.length <= 10, `${refunds.length} seats were paid twice at first`);
   t.diagnostic(`${refunds.length} refunds`);
   await ada.reload();
-  await ada.screenshot({ path: join(root, 'test/output/board/board.png') });
+  await ada.screenshot({ path: join(root, 'test/output/board/board.png'), fullPage: true });
   assert.deepEqual([...ada.errors, ...bob.errors], []);
 });
 
