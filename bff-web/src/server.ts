@@ -1,4 +1,5 @@
 import { fileURLToPath } from 'node:url';
+import { linkHeader } from '@grapevine/shared/contracts/link.ts';
 import { createBffServer } from '@grapevine/shared/http/bff-server.ts';
 import { gatewayEndpoints } from '@grapevine/shared/http/gateway-endpoints.ts';
 import { bffProbes } from '@grapevine/shared/http/health.ts';
@@ -80,7 +81,11 @@ export async function startWebServer(options: WebServerOptions, name: string): P
 /** The handlers of a request, in order. The gateway sends complete paths. */
 function webRouter(options: WebServerOptions, yoga: Yoga, closing: AbortSignal): Router {
   const router = Router({ caseSensitive: true });
-  for (const [path, serve] of bffProbes(options)) router.get(path, serve);
+  const offerLinks: RequestHandler = (_request, response, next) => {
+    response.setHeader(linkHeader, options.config.maxRequestBytes);
+    next();
+  };
+  for (const [path, serve] of bffProbes(options)) router.get(path, offerLinks, serve);
   for (const [path, serve] of gatewayEndpoints({ ...options, closing })) router.post(path, serve);
   const help = 'Time from the request line to the end of the response; for subscriptions, their whole duration.';
   router.use(traceRequests(options.tracing), observeRequests(options, { help, byRoute: false }));

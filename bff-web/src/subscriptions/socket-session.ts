@@ -1,9 +1,9 @@
-import type { Socket } from 'node:net';
 import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
 import { slowReader } from '@grapevine/shared/cluster-client/read-timeout.ts';
 import { isDeeperThan } from '@grapevine/shared/contracts/json-depth.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import { MessageBudget, messagesPerSecond, tryAgainLater } from '@grapevine/shared/web-sockets/message-budget.ts';
 import { type ExecutionResult, type GraphQLError, locatedError } from 'graphql';
 import {
   CloseCode,
@@ -14,9 +14,8 @@ import {
   type SubscribePayload,
 } from 'graphql-ws';
 import { isAsyncIterable } from 'graphql-yoga';
-import type { WebSocket } from 'ws';
 import { graphQLErrorOf, presentErrors, type ReportFor } from '../graphql/graphql-errors.ts';
-import { MessageBudget, messagesPerSecond } from './message-budget.ts';
+import type { ClientSocket, SocketListener } from './client-socket.ts';
 import type { EncodedResult } from './shared-results.ts';
 import { type OperationParts, startOperation } from './socket-operations.ts';
 import { SocketWriter } from './socket-writer.ts';
@@ -44,14 +43,15 @@ const violations = {
   secondInit: [CloseCode.TooManyInitialisationRequests, 'Too many initialisation requests'],
   beforeInit: [CloseCode.Unauthorized, 'Unauthorized'],
   idInUse: [CloseCode.SubscriberAlreadyExists, 'Subscriber for this id already exists'],
-  // "Try again later": clients reconnect.
-  flooding: [1013, `Expected ${messagesPerSecond} messages a second.`],
+  flooding: [tryAgainLater, `Expected ${messagesPerSecond} messages a second.`],
 } as const;
 type Violation = keyof typeof violations;
 
 interface Operation {
   /** The id that the client has chosen. */
   readonly id: string;
+  /** What its results begin with. */
+  readonly prefix: string;
   readonly ended: AbortController;
   /** Those of a subscription that has started. */
   results: AsyncIterator<ExecutionResult> | undefined;
@@ -61,8 +61,9 @@ interface Operation {
  * The server's side of `graphql-transport-ws` on one WebSocket (PROTOCOL.md of graphql-ws). The library's own server would encode every
  * result again for each subscriber.
  */
-export class SocketSession {
-  readonly #socket: WebSocket;
+export class SocketSession implements SocketListener {
+  readonly #socket: ClientSocket;
+  readonly #onClosed: () => void;
   readonly #writer: SocketWriter;
   readonly #caller: Caller;
   readonly #parts: SessionParts;
@@ -71,28 +72,37 @@ export class SocketSession {
   /** Undefined once the client has sent `connection_init`. */
   #initTimer: NodeJS.Timeout | undefined;
 
-  constructor(socket: WebSocket, connection: Socket, caller: Caller, parts: SessionParts) {
+  constructor(socket: ClientSocket, caller: Caller, parts: SessionParts, onClosed: () => void) {
+    this.#onClosed = onClosed;
     this.#socket = socket;
-    this.#writer = new SocketWriter(socket, connection, parts.slowReaderMs);
+    this.#writer = new SocketWriter(socket, parts.slowReaderMs);
     this.#caller = caller;
     this.#parts = parts;
     this.#budget = new MessageBudget(parts.clock);
+  }
+
+  start(): void {
     this.#initTimer = setTimeout(() => this.#close('noInit'), initTimeoutMs);
-    socket.on('message', (data) => this.#receive(String(data)));
-    socket.on('close', () => {
-      clearTimeout(this.#initTimer);
-      for (const id of this.#operations.keys()) this.#end(id);
-    });
-    if (socket.protocol !== GRAPHQL_TRANSPORT_WS_PROTOCOL) this.#close('otherProtocol');
+    this.#socket.listen(this);
+    if (this.#socket.protocol !== GRAPHQL_TRANSPORT_WS_PROTOCOL) this.#close('otherProtocol');
   }
 
   get openOperations(): number {
     return this.#operations.size;
   }
 
-  #receive(text: string): void {
-    const socket = this.#socket;
-    if (socket.readyState !== socket.OPEN) return;
+  onDrain(): void {
+    this.#writer.endWait();
+  }
+
+  onClose(): void {
+    clearTimeout(this.#initTimer);
+    for (const id of this.#operations.keys()) this.#end(id);
+    this.#writer.endWait();
+    this.#onClosed();
+  }
+
+  onMessage(text: string): void {
     const violation = this.#budget.take() ? this.#handle(messageIn(text)) : 'flooding';
     if (violation !== undefined) this.#close(violation);
   }
@@ -133,7 +143,8 @@ export class SocketSession {
   }
 
   async #start(id: string, payload: SubscribePayload): Promise<void> {
-    const operation: Operation = { id, ended: new AbortController(), results: undefined };
+    const prefix = `{"id":${JSON.stringify(id)},"type":"next","payload":`;
+    const operation: Operation = { id, prefix, ended: new AbortController(), results: undefined };
     this.#operations.set(id, operation);
     const max = this.#parts.maxSubscriptionsPerSocket;
     const outcome =
@@ -167,9 +178,9 @@ export class SocketSession {
     }
   }
 
-  #sendResult({ id }: Operation, result: EncodedResult): Promise<boolean> | undefined {
+  #sendResult({ prefix }: Operation, result: EncodedResult): Promise<boolean> | undefined {
     const payload = result.stringify?.() ?? JSON.stringify(this.#present(result));
-    return this.#writer.send(`{"id":${JSON.stringify(id)},"type":"next","payload":${payload}}`);
+    return this.#writer.send(prefix, payload, '}');
   }
 
   #present(result: ExecutionResult): ExecutionResult {
@@ -204,7 +215,7 @@ export class SocketSession {
   }
 
   #send(message: Message): void {
-    void this.#writer.send(JSON.stringify(message));
+    void this.#writer.send('', JSON.stringify(message), '');
   }
 }
 

@@ -1,59 +1,51 @@
-import type { Socket } from 'node:net';
-import type { WebSocket } from 'ws';
+import type { ClientSocket } from './client-socket.ts';
 
-/** Unsent bytes from which a client has to read before it gets more. Subscriptions that wait long must catch up from a node. */
-const maxUnsentBytes = 256 * 1024;
+interface Wait {
+  readonly drained: Promise<boolean>;
+  readonly end: () => void;
+}
 
-/** Sends text to a WebSocket. What is sent in one turn of the event loop needs only one write. */
+/** Sends text to a client, and limits how long it may take to read it. */
 export class SocketWriter {
-  readonly #webSocket: WebSocket;
-  readonly #connection: Socket;
+  readonly #socket: ClientSocket;
   readonly #readTimeoutMs: number;
-  #drained: Promise<boolean> | undefined;
+  #wait: Wait | undefined;
 
-  constructor(webSocket: WebSocket, connection: Socket, readTimeoutMs: number) {
-    this.#webSocket = webSocket;
-    this.#connection = connection;
+  constructor(socket: ClientSocket, readTimeoutMs: number) {
+    this.#socket = socket;
     this.#readTimeoutMs = readTimeoutMs;
   }
 
   /** Whether the client has to read before it gets more. */
   get isFull(): boolean {
-    return this.#drained !== undefined;
+    return this.#wait !== undefined;
   }
 
   /**
-   * Returns a promise if the client has to read first. It resolves with true when the client has read or disconnected, and with false after
-   * the read timeout. After twice that time, the connection is closed.
+   * Returns a promise if the client has to read first. It resolves with true when the client has read or disconnected,
+   * and with false after the read timeout. After twice that time, the connection is closed.
    */
-  send(text: string): Promise<boolean> | undefined {
-    const connection = this.#connection;
-    if (connection.writableCorked === 0) {
-      connection.cork();
-      setImmediate(uncork, connection);
-    }
-    this.#webSocket.send(text);
-    if (connection.writableLength < maxUnsentBytes || !connection.writableNeedDrain) return undefined;
-    this.#drained ??= this.#drain();
-    return this.#drained;
+  send(prefix: string, shared: string, suffix: string): Promise<boolean> | undefined {
+    if (this.#socket.send(prefix, shared, suffix)) return undefined;
+    this.#wait ??= this.#startWaiting();
+    return this.#wait.drained;
   }
 
-  #drain(): Promise<boolean> {
+  /** Call it when the client has read or disconnected. */
+  endWait(): void {
+    this.#wait?.end();
+    this.#wait = undefined;
+  }
+
+  #startWaiting(): Wait {
     const { promise, resolve } = Promise.withResolvers<boolean>();
     const late = setTimeout(resolve, this.#readTimeoutMs, false);
-    const cut = setTimeout(() => this.#webSocket.terminate(), 2 * this.#readTimeoutMs);
-    const done = (): void => {
+    const cut = setTimeout(() => this.#socket.terminate(), 2 * this.#readTimeoutMs);
+    const end = (): void => {
       clearTimeout(late);
       clearTimeout(cut);
-      this.#connection.off('drain', done).off('close', done);
-      this.#drained = undefined;
       resolve(true);
     };
-    this.#connection.on('drain', done).on('close', done);
-    return promise;
+    return { drained: promise, end };
   }
-}
-
-function uncork(connection: Socket): void {
-  connection.uncork();
 }

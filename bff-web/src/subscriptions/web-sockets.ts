@@ -1,14 +1,18 @@
 import { type IncomingMessage, type Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
+import { linkPath } from '@grapevine/shared/contracts/link.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { requestIdOf, sendProblem } from '@grapevine/shared/http/problem-handler.ts';
 import type { IdentityVerifier } from '@grapevine/shared/identity/identity.ts';
 import { verifyGateway } from '@grapevine/shared/identity/verify-gateway.ts';
+import { Heartbeat } from '@grapevine/shared/web-sockets/heartbeat.ts';
 import { handleProtocols } from 'graphql-ws';
 import { type WebSocket, WebSocketServer } from 'ws';
 import { graphqlPath } from '../graphql/yoga.ts';
-import { Heartbeat } from './heartbeat.ts';
+import type { ClientSocket } from './client-socket.ts';
+import { DirectSocket } from './direct-socket.ts';
+import { GatewayLink } from './gateway-link.ts';
 import { type SessionParts, SocketSession } from './socket-session.ts';
 
 export interface WebSocketOptions extends SessionParts {
@@ -21,23 +25,26 @@ const closeMs = 1_000;
 /** Clients reconnect after this close code. */
 const goingAway = 1001;
 
-/** Accepts WebSockets. The caller is the identity that the gateway signed for the upgrade request. */
+const serverOptions = { noServer: true, clientTracking: false, perMessageDeflate: false };
+
+/**
+ * Accepts the WebSockets of clients, directly or through the links of gateways. The caller is the identity that the
+ * gateway signed for the client's request.
+ */
 export class WebSockets {
   readonly #options: WebSocketOptions;
-  readonly #server: WebSocketServer;
-  readonly #sessions = new Map<WebSocket, SocketSession>();
+  readonly #clientServer: WebSocketServer;
+  /** Without a limit on messages: one has those of many clients, which their windows limit. */
+  readonly #linkServer = new WebSocketServer({ ...serverOptions, maxPayload: 0 });
+  readonly #sessions = new Map<ClientSocket, SocketSession>();
+  readonly #links = new Set<GatewayLink>();
   readonly #heartbeat = new Heartbeat();
   #isClosed = false;
 
   constructor(options: WebSocketOptions) {
     this.#options = options;
-    this.#server = new WebSocketServer({
-      noServer: true,
-      clientTracking: false,
-      perMessageDeflate: false,
-      maxPayload: options.maxRequestBytes,
-      handleProtocols,
-    });
+    const maxPayload = options.maxRequestBytes;
+    this.#clientServer = new WebSocketServer({ ...serverOptions, maxPayload, handleProtocols });
   }
 
   /** Handles the upgrade requests of `server`. */
@@ -45,10 +52,8 @@ export class WebSockets {
     server.on('upgrade', (request: IncomingMessage, connection: Socket, head: Buffer) => {
       connection.on('error', ignore);
       try {
-        // Gateways still use their idle connections. Nothing would close this WebSocket, and the stop would time out.
-        if (this.#isClosed) throw stopping();
-        const caller = this.#verify(request);
-        this.#server.handleUpgrade(request, connection, head, (socket) => this.#open(socket, connection, caller));
+        if (request.url === linkPath) this.#acceptLink(request, connection, head);
+        else this.#acceptClient(request, connection, head);
       } catch (error) {
         refuse(request, connection, error);
       }
@@ -65,31 +70,58 @@ export class WebSockets {
   close(): void {
     this.#isClosed = true;
     this.#heartbeat.stop();
-    for (const socket of this.#sessions.keys()) {
+    for (const socket of [...this.#sessions.keys(), ...this.#links]) {
       socket.close(goingAway, 'This server stops.');
       setTimeout(() => socket.terminate(), closeMs).unref();
     }
   }
 
-  #verify(request: IncomingMessage): Caller {
+  #acceptClient(request: IncomingMessage, connection: Socket, head: Buffer): void {
+    const caller = this.#callerOf(request);
+    this.#clientServer.handleUpgrade(request, connection, head, (webSocket) => {
+      this.#watch(webSocket);
+      this.#serve(new DirectSocket(webSocket, connection), caller);
+    });
+  }
+
+  #acceptLink(request: IncomingMessage, connection: Socket, head: Buffer): void {
+    this.#requireRunning();
+    const { subject, scopes } = verifyGateway(this.#options.verifier, request);
+    // A route for all paths would also pass a client's request on to this one.
+    if (subject !== 'gateway' || scopes.length > 0) throw new GrapevineError('FORBIDDEN', 'Only gateways open links.');
+    this.#linkServer.handleUpgrade(request, connection, head, (webSocket) => {
+      this.#watch(webSocket);
+      const link = new GatewayLink(webSocket, ({ url, headers }, accept) => {
+        const caller = this.#callerOf({ url, headers, socket: connection });
+        this.#serve(accept(handleProtocols(headers['sec-websocket-protocol'] ?? '') || ''), caller);
+      });
+      this.#links.add(link);
+      webSocket.on('close', () => this.#links.delete(link));
+    });
+  }
+
+  #callerOf(request: Pick<IncomingMessage, 'url' | 'headers' | 'socket'>): Caller {
+    this.#requireRunning();
     const { pathname } = new URL(request.url ?? '/', 'http://web');
     if (pathname !== graphqlPath) throw new GrapevineError('NOT_FOUND', `There is no WebSocket at ${pathname}.`);
     return { identity: verifyGateway(this.#options.verifier, request), requestId: requestIdOf(request) };
   }
 
-  #open(socket: WebSocket, connection: Socket, caller: Caller): void {
-    socket.on('error', ignore);
-    this.#sessions.set(socket, new SocketSession(socket, connection, caller, this.#options));
-    this.#heartbeat.add(socket);
-    socket.on('close', () => {
-      this.#sessions.delete(socket);
-      this.#heartbeat.delete(socket);
-    });
+  /** Gateways still use their idle connections. Nothing would close a new WebSocket, and the stop would time out. */
+  #requireRunning(): void {
+    if (this.#isClosed) throw new GrapevineError('UNAVAILABLE', 'This service is stopping.', { retryAfterSeconds: 1 });
   }
-}
 
-function stopping(): GrapevineError {
-  return new GrapevineError('UNAVAILABLE', 'This service is stopping.', { retryAfterSeconds: 1 });
+  #watch(webSocket: WebSocket): void {
+    webSocket.on('error', ignore);
+    this.#heartbeat.add(webSocket);
+  }
+
+  #serve(socket: ClientSocket, caller: Caller): void {
+    const session = new SocketSession(socket, caller, this.#options, () => this.#sessions.delete(socket));
+    this.#sessions.set(socket, session);
+    session.start();
+  }
 }
 
 /** A connection closes by itself after an error; after invalid frames, with the right code. */

@@ -1,9 +1,8 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import { Duplex } from 'node:stream';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { isEventStream } from '../upstreams/attempt.ts';
 import { ClientDisconnected } from '../upstreams/failures.ts';
-import type { UpstreamResponse } from '../upstreams/upstream-response.ts';
+import { isWebSocket, type UpstreamResponse } from '../upstreams/upstream-response.ts';
 import { type ForwardReason, forwardedStatus } from './cache-status.ts';
 import type { CacheableRead, ReadResult } from './cacheable-read.ts';
 import { conditionsFor, confirms, updatedHeaders } from './conditions.ts';
@@ -126,7 +125,7 @@ export class LeadingRead {
       flight.settle(stored);
     };
     const shared = policy.sharing !== 'none' && this.#fits(response);
-    if (!shared || body instanceof Duplex) {
+    if (!shared || isWebSocket(body)) {
       this.#markUncacheable(response.status, headers, policy);
       return { verdict: 'miss', status: forwardedStatus(this.#forwardReason), response };
     }

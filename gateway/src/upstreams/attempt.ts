@@ -3,6 +3,7 @@ import type { Duplex } from 'node:stream';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { HostWatch } from '@grapevine/shared/http/host-watch.ts';
 import type { Flow, OutgoingRequest, ReceivedHeaders, ResponseSink } from '@grapevine/shared/http-client/exchange.ts';
+import type { LinkedSocket } from '../links/linked-socket.ts';
 import { hasRpcMessages } from '../rpc/rpc-protocol.ts';
 import { combinedHeaders } from './combined-headers.ts';
 import { ClientDisconnected, explainFailure, unreachable } from './failures.ts';
@@ -150,6 +151,14 @@ export class Attempt extends TimeoutEntry implements ResponseSink, ResponseStrea
     this.#watchStream(() => socket.destroy(), socket);
     socket.once('close', () => this.#finish());
     this.#settle({ status: 101, headers: combinedHeaders(headers), body: socket });
+  }
+
+  /** Like `upgraded`, for a WebSocket on a link. The attempt lasts until it is cancelled, and the link watches the instance. */
+  linked(socket: LinkedSocket): void {
+    this.#owner.idleTimeouts.delete(this);
+    this.#countAsStream();
+    this.#isStreaming = true;
+    this.#settle({ status: 101, headers: {}, body: socket });
   }
 
   received(chunk: Buffer): void {

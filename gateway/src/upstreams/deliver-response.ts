@@ -1,5 +1,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { Duplex } from 'node:stream';
+import { acceptClient } from '../links/accept-client.ts';
+import { LinkedSocket } from '../links/linked-socket.ts';
 import type { EdgeRequest, EdgeResponse } from '../request-context.ts';
 import { CallStream } from '../rpc/call-stream.ts';
 import { grpcStatusOf } from '../rpc/grpc-status.ts';
@@ -21,7 +23,15 @@ export function deliverResponse(received: UpstreamResponse, request: EdgeRequest
   const { body } = upstreamResponse;
   if (Buffer.isBuffer(body)) deliverWhole(upstreamResponse, body, request, response);
   else if (body instanceof Duplex) openTunnel(upstreamResponse, body, request, response);
-  else deliverStream(upstreamResponse, body, request, response);
+  else if (body instanceof LinkedSocket) {
+    const { responseHeaders, route } = request.context;
+    acceptClient(
+      body,
+      returnedHeaders(upstreamResponse.headers, responseHeaders, route?.responseRules),
+      request,
+      response,
+    );
+  } else deliverStream(upstreamResponse, body, request, response);
 }
 
 /** Forwards an interim response. HTTP/1.0 has none (RFC 9110 section 15.2). */

@@ -20,7 +20,7 @@ export function grpcHealthRequest(service: string, headers: readonly string[]): 
 
 /** Whether the call succeeds with `SERVING`. It is cancelled if the rest of its response takes longer than `timeoutMs`. */
 export async function isServing({ headers, body, trailers }: UpstreamResponse, timeoutMs: number): Promise<boolean> {
-  const whole = 'cancel' in body ? await readToEnd(body, timeoutMs) : { body, trailers };
+  const whole = 'pipeTo' in body ? await readToEnd(body, timeoutMs) : { body, trailers };
   return Buffer.isBuffer(whole?.body) && whole.body.equals(serving) && grpcStatusOf(headers, whole.trailers) === '0';
 }
 

@@ -1,4 +1,5 @@
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
+import { linkHeader } from '@grapevine/shared/contracts/link.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { errorFromProblem } from '@grapevine/shared/errors/problem.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
@@ -169,7 +170,7 @@ export class HealthCheck {
       }
       if ('cancel' in response.body) response.body.cancel();
       this.#instance.distrust = response.status < 500 ? undefined : distrustIn(response);
-      if (response.status < 400) this.#instance.release = releaseIn(response);
+      if (response.status < 400) this.#learnFrom(response);
       if (response.status >= 500) return 'failed';
       return response.status < 400 ? 'passed' : 'rejected';
     } catch (error) {
@@ -178,6 +179,12 @@ export class HealthCheck {
       this.#instance.distrust = isDistrust ? error.message : undefined;
       return error instanceof GrapevineError && error.code === 'UPSTREAM_TIMEOUT' ? 'timeout' : 'failed';
     }
+  }
+
+  #learnFrom(response: UpstreamResponse): void {
+    const { links } = this.#instance;
+    this.#instance.release = releaseIn(response);
+    if (links !== undefined) links.maxMessageBytes = Number(response.headers[linkHeader]) || undefined;
   }
 
   /** Whether the instance has sent anything since the last call. */

@@ -1,17 +1,13 @@
-import { type ClientRequest, Agent as HttpAgent, IncomingMessage, ServerResponse } from 'node:http';
-import { Agent as HttpsAgent } from 'node:https';
+import { type ClientRequest, type Agent as HttpAgent, IncomingMessage, ServerResponse } from 'node:http';
 import { Socket } from 'node:net';
 import { Readable } from 'node:stream';
 import type { HttpRequestOptions, OutgoingRequest, ResponseSink } from '@grapevine/shared/http-client/exchange.ts';
 import { createProxyMiddleware, type RequestHandler } from 'http-proxy-middleware';
 import type { buildConnector } from 'undici';
+import { agentFor } from './connecting-agent.ts';
 import { headersByName } from './headers-by-name.ts';
 import type { Upstream } from './upstream.ts';
 
-/** Most idle connections: enough for common loads, without holding many sockets of an idle service. */
-const idleSockets = 256;
-/** Shorter than the 5 s after which Node's HTTP servers close idle connections: a request sent on a closing connection is lost. */
-const idleSocketMs = 4_000;
 /** Servers expect a body with these methods. With others, some would read it as the next request. */
 const methodsWithBody = ['POST', 'PUT', 'PATCH'];
 
@@ -59,19 +55,6 @@ export class ProxyUpstream implements Upstream {
   destroy(): void {
     this.#agent.destroy();
   }
-}
-
-/** Returns an agent that reuses the connections which `connect` opens. It gives a socket to a request only when it is connected. */
-function agentFor({ protocol, host, hostname, port }: URL, connect: buildConnector.connector): HttpAgent {
-  const Agent = protocol === 'https:' ? HttpsAgent : HttpAgent;
-  const agent = new Agent({ keepAlive: true, maxFreeSockets: idleSockets, timeout: idleSocketMs });
-  const address = { protocol, host, hostname: hostname.replace(/^\[|\]$/g, ''), port };
-  agent.createConnection = (_options, done) => {
-    // Node ignores the socket after an error.
-    connect(address, (error, socket) => done?.(error, socket as Socket));
-    return undefined;
-  };
-  return agent;
 }
 
 /** In place of the client's connection, which the library must not close. */

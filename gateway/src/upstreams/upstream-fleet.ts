@@ -73,8 +73,9 @@ export class UpstreamFleet {
 
   #open(upstream: string, url: string, options: FleetOptions): Member {
     const tls = options.hasMutualTls ? this.#tls : undefined;
-    const instance = new UpstreamInstance(url, options, { clock: this.#clock, idleTimeouts: this.#idleTimeouts, tls });
     const { probe, healthCheck, identity } = options;
+    const shared = { clock: this.#clock, idleTimeouts: this.#idleTimeouts };
+    const instance = new UpstreamInstance(url, options, { ...shared, tls, signIdentity: identity?.sign });
     const hasSubstitute = (): boolean => this.#hasSubstitute(upstream, url);
     const ports = { random: this.#random, hasSubstitute, ...(identity && { signIdentity: identity.sign }) };
     const check = probe === 'none' ? undefined : new HealthCheck(instance, probe, healthCheck, ports);

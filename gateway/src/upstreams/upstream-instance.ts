@@ -14,9 +14,11 @@ import {
   type FailureRatio,
 } from '@grapevine/shared/resilience/breaker.ts';
 import { PartBreakers } from '@grapevine/shared/resilience/part-breakers.ts';
+import { InstanceLinks } from '../links/instance-links.ts';
 import { outcomeOf } from '../rpc/grpc-status.ts';
-import type { AttemptOwner } from './attempt.ts';
+import type { Attempt, AttemptOwner } from './attempt.ts';
 import { isErrorCausedByClient, isPacedByClient, isStatusCausedByClient } from './client-causes.ts';
+import { agentFor } from './connecting-agent.ts';
 import { type EjectionOptions, ejectionBreaker } from './ejection.ts';
 import type { Exchange, ExchangeOptions } from './exchange.ts';
 import { FailureEvidence } from './failure-evidence.ts';
@@ -50,6 +52,8 @@ export interface InstancePorts {
   readonly idleTimeouts: IdleTimeouts;
   /** Certificates for instances with an https URL, if not those of the system. */
   readonly tls: MutualTls | undefined;
+  /** Returns the gateway's own identity. Only for BFFs. */
+  readonly signIdentity?: (() => string) | undefined;
 }
 
 /** An instance as the admin listener shows it. */
@@ -87,6 +91,8 @@ export class UpstreamInstance implements AttemptOwner {
   readonly idleTimeouts: IdleTimeouts;
   /** Its connections for calls of gRPC and similar protocols. */
   readonly http2: Http2Upstream;
+  /** Its connections for the WebSockets of clients, if it is a BFF. */
+  readonly links: InstanceLinks | undefined;
   /** Result of the last health checks; true without any. */
   healthy = true;
   /** Why it rejected the gateway's identity in the last health check; undefined if it did not. */
@@ -107,7 +113,7 @@ export class UpstreamInstance implements AttemptOwner {
   /** Undefined until it is retired. */
   #onUnused: (() => void) | undefined;
 
-  constructor(url: string, options: InstanceOptions, { clock, idleTimeouts, tls }: InstancePorts) {
+  constructor(url: string, options: InstanceOptions, { clock, idleTimeouts, tls, signIdentity }: InstancePorts) {
     this.url = url;
     this.id = instanceId(url);
     this.host = new HostWatch(url, { lookup: guardedLookup, onBack: () => this.#resetFailures() });
@@ -121,6 +127,10 @@ export class UpstreamInstance implements AttemptOwner {
     const certificates = url.startsWith('https:') ? tls : undefined;
     const connect = connector({ timeoutMs: options.connectMs, tls: certificates, lookup: guardedLookup });
     this.http2 = new Http2Upstream(url, { connectMs: options.connectMs, tls: certificates });
+    const { host, life } = this;
+    this.links =
+      signIdentity &&
+      new InstanceLinks(url, { clock, host, life, signIdentity, agent: agentFor(new URL(url), connect) });
     this.#engines = {
       dispatch: new HttpClient(url, { connect }),
       proxy: new ProxyUpstream(url, connect),
@@ -183,8 +193,23 @@ export class UpstreamInstance implements AttemptOwner {
       (error: Error) => this.#onError(error, options),
     );
     this.#breaker.follow(outcome, isPacedByClient(options));
-    attempt.outgoing = this.#engines[exchange.engine].send(exchange.requestAt(nowMs), attempt);
+    const request = exchange.requestAt(nowMs);
+    const engine = this.#engines[exchange.engine];
+    attempt.outgoing = (request.upgrade && this.#link(request, attempt, engine)) || engine.send(request, attempt);
     return attempt.response;
+  }
+
+  /**
+   * Asks for a WebSocket on a link, if the instance takes links. A link has no errors of its own: where it does not
+   * help, the request is forwarded like any other, and that shows whether the instance refuses it or is unreachable.
+   */
+  #link(request: HttpRequestOptions, attempt: Attempt, engine: Upstream): OutgoingRequest | undefined {
+    return this.links?.open(request, {
+      onAccepted: (socket) => attempt.linked(socket),
+      onDeclined: () => {
+        attempt.outgoing = engine.send(request, attempt);
+      },
+    });
   }
 
   /** Counts a request that no instance accepted, if this one's breaker is the reason. */
@@ -231,6 +256,7 @@ export class UpstreamInstance implements AttemptOwner {
   /** Closes all connections, including those in use. */
   close(): void {
     this.host.stop();
+    this.links?.destroy();
     for (const engine of Object.values(this.#engines)) engine.destroy();
   }
 

@@ -1,14 +1,19 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import type { Duplex } from 'node:stream';
+import { Duplex } from 'node:stream';
+import { LinkedSocket } from '../links/linked-socket.ts';
 
 /** An upstream's response, or the WebSocket that it opened (status 101). */
 export interface UpstreamResponse {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
-  /** The whole body, a stream of it, or the connection of a WebSocket. */
-  readonly body: Buffer | ResponseStream | Duplex;
+  /** The whole body, a stream of it, or a WebSocket: its own connection, or its place on a link. */
+  readonly body: Buffer | ResponseStream | Duplex | LinkedSocket;
   /** Headers after a whole body. A stream passes them to its reader. */
   readonly trailers?: IncomingHttpHeaders | undefined;
+}
+
+export function isWebSocket(body: UpstreamResponse['body']): body is Duplex | LinkedSocket {
+  return body instanceof Duplex || body instanceof LinkedSocket;
 }
 
 /** A response body that is still arriving. It waits for a reader, which then gets it from the first byte. */

@@ -7,6 +7,9 @@ import type { Clock } from '@grapevine/shared/ports/clock.ts';
 const messageBurst = 200;
 export const messagesPerSecond = 20;
 
+/** The close code for a client that sends more. Clients reconnect after it. */
+export const tryAgainLater = 1013;
+
 /** A token bucket for the messages of one client. */
 export class MessageBudget {
   readonly #clock: Clock;

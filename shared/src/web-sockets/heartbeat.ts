@@ -14,16 +14,14 @@ export class Heartbeat {
   #added = 0;
   #turn = 0;
 
+  /** Pings a socket until it closes. */
   add(socket: WebSocket): void {
     const state = { group: this.#added++ % groups, unanswered: 0 };
     this.#sockets.set(socket, state);
     socket.on('pong', () => {
       state.unanswered = 0;
     });
-  }
-
-  delete(socket: WebSocket): void {
-    this.#sockets.delete(socket);
+    socket.on('close', () => this.#sockets.delete(socket));
   }
 
   stop(): void {

@@ -1,0 +1,179 @@
+import type { Duplex } from 'node:stream';
+import { confirmedSize, type GatewayCommand, sizeInWindow, windowSize } from '@grapevine/shared/contracts/link.ts';
+import type { OutgoingRequest } from '@grapevine/shared/http-client/exchange.ts';
+import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Heartbeat } from '@grapevine/shared/web-sockets/heartbeat.ts';
+import { MessageBudget, messagesPerSecond, tryAgainLater } from '@grapevine/shared/web-sockets/message-budget.ts';
+import type { WebSocket } from 'ws';
+
+/** The link of a socket. */
+export interface SocketCarrier {
+  readonly heartbeat: Heartbeat;
+  readonly clock: Clock;
+  readonly isConnected: boolean;
+  command(command: GatewayCommand, characters?: number): void;
+  /** Nothing more is sent or received for this socket. */
+  forget(id: number): void;
+}
+
+/** A client's request for a socket. Exactly one of the two functions is called, unless the request is cancelled. */
+export interface SocketRequest {
+  readonly path: string;
+  readonly headers: Record<string, string>;
+  /** The largest message that the BFF takes from a client. */
+  readonly maxMessageBytes: number;
+  readonly onAccepted: (socket: LinkedSocket) => void;
+  /** The BFF has refused it, or the link has closed before a response. */
+  readonly onDeclined: () => void;
+}
+
+interface Client {
+  readonly webSocket: WebSocket;
+  readonly connection: Duplex;
+}
+
+const asText = { binary: false };
+
+/** One client's WebSocket on a link: first as a request to the BFF, and after `attach` with the client's connection. */
+export class LinkedSocket implements OutgoingRequest {
+  readonly maxMessageBytes: number;
+  /** The subprotocol that the BFF has chosen, or an empty text. */
+  protocol = '';
+  readonly #link: SocketCarrier;
+  readonly #id: number;
+  /** Undefined once the BFF has responded. */
+  #request: SocketRequest | undefined;
+  #client: Client | undefined;
+  /** Set once it has ended: what that means for the client, which may be attached later. */
+  #ending: ((client: Client) => void) | undefined;
+  /** What the BFF has not confirmed yet, and what this side has not. */
+  #sentSize = 0;
+  #receivedSize = 0;
+  #isCorked = false;
+
+  constructor(link: SocketCarrier, id: number, request: SocketRequest) {
+    this.#link = link;
+    this.#id = id;
+    this.#request = request;
+    this.maxMessageBytes = request.maxMessageBytes;
+  }
+
+  get sent(): boolean {
+    return this.#link.isConnected;
+  }
+
+  /** Connects the client, after the handshake. Its WebSocket must not respond to pings by itself. */
+  attach(webSocket: WebSocket, connection: Duplex): void {
+    this.#client = { webSocket, connection };
+    webSocket.on('error', ignore);
+    if (this.#ending !== undefined) {
+      this.#ending(this.#client);
+      return;
+    }
+    this.#link.heartbeat.add(webSocket);
+    // The BFF limits the client's messages, but never sees its pings and pongs.
+    const budget = new MessageBudget(this.#link.clock);
+    const countFrame = (): void => {
+      if (!budget.take()) this.end(tryAgainLater, `Expected ${messagesPerSecond} messages a second.`);
+    };
+    webSocket.on('pong', countFrame).on('ping', (data) => {
+      countFrame();
+      // Responses to a client that reads nothing would pile up.
+      if (!connection.writableNeedDrain) webSocket.pong(data);
+    });
+    webSocket.on('message', (data) => this.#forward(String(data)));
+    connection.on('drain', () => this.#confirmIfRead());
+  }
+
+  /** The client has gone. */
+  cancel(): void {
+    this.#request = undefined;
+    this.#tellBff();
+    this.#finish(ignore);
+  }
+
+  /** The gateway sends the client away. What it sends from now on does not reach the BFF. */
+  end(code: number, reason = ''): void {
+    this.#tellBff();
+    this.close(code, reason);
+  }
+
+  accept(protocol: string): void {
+    const request = this.#request;
+    this.#request = undefined;
+    this.protocol = protocol;
+    request?.onAccepted(this);
+  }
+
+  /** The BFF sends the client away. */
+  close(code: number, reason: string): void {
+    this.#finish(({ webSocket }) => {
+      // The client's response has to be read.
+      webSocket.resume();
+      webSocket.close(code, reason);
+    });
+  }
+
+  /** The BFF has refused or dropped it, or the link has closed. */
+  lose(): void {
+    const request = this.#request;
+    this.#request = undefined;
+    this.uncork();
+    this.#finish(({ webSocket }) => webSocket.terminate());
+    request?.onDeclined();
+  }
+
+  /** Holds back writes until `uncork`. Returns false if it does so already. */
+  cork(): boolean {
+    if (this.#isCorked) return false;
+    this.#isCorked = true;
+    this.#client?.connection.cork();
+    return true;
+  }
+
+  uncork(): void {
+    if (!this.#isCorked) return;
+    this.#isCorked = false;
+    this.#client?.connection.uncork();
+    this.#confirmIfRead();
+  }
+
+  /** Sends a text message of so many characters to the client. */
+  send(message: Buffer, characters: number): void {
+    this.#client?.webSocket.send(message, asText);
+    this.#receivedSize += sizeInWindow(characters);
+  }
+
+  /** The BFF has read this much of the client's messages. */
+  confirm(size: number): void {
+    this.#sentSize -= size;
+    if (this.#sentSize < windowSize) this.#client?.webSocket.resume();
+  }
+
+  #forward(text: string): void {
+    if (this.#ending !== undefined) return;
+    this.#link.command(['message', this.#id, text], text.length);
+    this.#sentSize += sizeInWindow(text.length);
+    if (this.#sentSize >= windowSize) this.#client?.webSocket.pause();
+  }
+
+  #confirmIfRead(): void {
+    if (this.#receivedSize < confirmedSize || this.#client?.connection.writableNeedDrain) return;
+    this.#link.command(['read', this.#id, this.#receivedSize]);
+    this.#receivedSize = 0;
+  }
+
+  #tellBff(): void {
+    if (this.#ending === undefined) this.#link.command(['closed', this.#id]);
+  }
+
+  #finish(ending: (client: Client) => void): void {
+    if (this.#ending !== undefined) return;
+    this.#ending = ending;
+    this.#link.forget(this.#id);
+    if (this.#client !== undefined) ending(this.#client);
+  }
+}
+
+/** A connection closes by itself after an error; after invalid frames, with the right code. */
+function ignore(): void {}

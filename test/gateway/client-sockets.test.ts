@@ -1,0 +1,261 @@
+/** The contract of bff-web's `ClientSocket`, as clients behind a real gateway see it: on a link, and through a tunnel. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { describe, test } from 'node:test';
+import { setImmediate as turn } from 'node:timers/promises';
+import { sendRaw, statuses } from '@grapevine/gateway/testing/raw-connection.ts';
+import { startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
+import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
+import { linkHeader, linkPath } from '@grapevine/shared/contracts/link.ts';
+import { WebSocket, WebSocketServer } from 'ws';
+import { DirectSocket } from '../../bff-web/src/subscriptions/direct-socket.ts';
+import { GatewayLink } from '../../bff-web/src/subscriptions/gateway-link.ts';
+import { until } from '../fixtures/until.ts';
+
+const maxMessageBytes = 1_000_000;
+
+/** Starts a gateway in front of a BFF that only hands its sockets to the test. */
+async function start(t, { offersLinks = true, takesLinks = true } = {}) {
+  const gateway = await startRunningGateway({ healthCheck: { intervalMs: 100, timeoutMs: 60_000 } }, 'dispatch');
+  t.after(() => gateway.stop());
+  const bff = { served: [], links: [], refuses: false };
+  const serve = (socket, headers) => {
+    const { subject } = gateway.identities.verify(headers[identityHeader]);
+    const served = { socket, subject, messages: [], drains: 0, closes: 0 };
+    socket.listen({
+      onMessage: (text) => served.messages.push(text),
+      onDrain: () => served.drains++,
+      onClose: () => served.closes++,
+    });
+    bff.served.push(served);
+  };
+  gateway.web.respondWith((_request, response) => {
+    response.writeHead(200, offersLinks ? { [linkHeader]: maxMessageBytes } : {}).end();
+  });
+  gateway.web.upgradeWith((request, connection) => {
+    const isLink = request.url === linkPath;
+    if (isLink ? !takesLinks : bff.refuses) return void connection.end('HTTP/1.1 403 Forbidden\r\n\r\n');
+    const server = new WebSocketServer({ noServer: true, maxPayload: isLink ? 0 : maxMessageBytes });
+    server.handleUpgrade(request, connection, Buffer.alloc(0), (webSocket) => {
+      webSocket.on('error', () => {});
+      if (!isLink) return serve(new DirectSocket(webSocket, connection), request.headers);
+      const link = new GatewayLink(webSocket, ({ headers }, accept) => {
+        if (bff.refuses) throw new Error('refused');
+        serve(accept(headers['sec-websocket-protocol']), headers);
+      });
+      bff.links.push({ link, connection });
+    });
+  });
+  // A check begins only after the previous one has ended.
+  const checks = gateway.web.checks();
+  await until(() => gateway.web.checks() >= checks + 2);
+
+  /** Returns a client, with the BFF's end as `served`. */
+  async function open(tokenOptions = {}) {
+    const protocols = ['chat', `bearer.${await gateway.token(tokenOptions)}`];
+    const client = new WebSocket(`${gateway.url}/web/graphql`, protocols);
+    t.after(() => client.terminate());
+    const received = [];
+    client.on('message', (data, isBinary) => received.push(isBinary ? data : String(data)));
+    const closed = new Promise((resolve) => client.on('close', (code, reason) => resolve([code, String(reason)])));
+    const [[{ headers }]] = await Promise.all([once(client, 'upgrade'), once(client, 'open')]);
+    return Object.assign(client, { received, closed, headers, served: bff.served.at(-1) });
+  }
+  return { gateway, bff, open };
+}
+
+/** Sends large messages until the socket stays full although a round trip of `other` has passed. Returns how many. */
+async function fill({ served }, other) {
+  for (let sent = 1; sent < 2_000; sent++) {
+    const { drains } = served;
+    if (served.socket.send(`${sent} `, 'x'.repeat(100_000), '')) continue;
+    for (let trip = 0; trip < 3; trip++) await roundTrip(other);
+    if (served.drains === drains) return sent;
+  }
+  assert.fail('200 MB were taken for a client that reads nothing');
+}
+
+async function roundTrip(client) {
+  const { messages, socket } = client.served;
+  const count = messages.length;
+  socket.send('', 'are you there?', '');
+  await once(client, 'message');
+  client.send('yes');
+  await until(() => messages.length > count);
+}
+
+for (const [way, offersLinks] of [
+  ['on a link', true],
+  ['through a tunnel', false],
+]) {
+  describe(`a client's WebSocket ${way}`, () => {
+    test("has its caller's identity and subprotocol, the gateway's headers, and a line in the log", async (t) => {
+      const { gateway, bff, open } = await start(t, { offersLinks });
+      const [ada, bob] = [await open({ subject: 'ada' }), await open({ subject: 'bob' })];
+      assert.deepEqual([ada.served.subject, bob.served.subject], ['ada', 'bob']);
+      assert.deepEqual([ada.protocol, ada.served.socket.protocol], ['chat', 'chat']);
+      assert.deepEqual([bff.links.length, gateway.web.upgrades.length], offersLinks ? [1, 1] : [0, 2]);
+      ada.close();
+      const line = await until(() => gateway.logs.find(({ principal }) => principal === 'ada'));
+      assert.deepEqual([line.status, line.requestId], [101, ada.headers['x-request-id']]);
+      await until(() => ada.served.closes === 1);
+      await roundTrip(bob);
+    });
+
+    test('gets its messages as text and in order, whatever order others get the same ones in', async (t) => {
+      const { open } = await start(t, { offersLinks });
+      const clients = [await open(), await open(), await open()];
+      const orders = ['aabc', 'cbaa', 'baca'];
+      for (let step = 0; step < 4; step++) {
+        for (const [i, { served }] of clients.entries())
+          served.socket.send(`${i}"`, `${orders[i][step]}\u{1F347}`, '}');
+      }
+      await until(() => clients.every(({ received }) => received.length === 4));
+      for (const [i, { received }] of clients.entries()) {
+        assert.deepEqual(
+          received,
+          [...orders[i]].map((letter) => `${i}"${letter}\u{1F347}}`),
+        );
+      }
+    });
+
+    test('that reads nothing is full after a bounded amount, holds up no other, and later gets everything', async (t) => {
+      const { open } = await start(t, { offersLinks });
+      const [slow, other] = [await open(), await open()];
+      slow.pause();
+      const sent = await fill(slow, other);
+      const { drains } = slow.served;
+      slow.resume();
+      await until(() => slow.received.length === sent && slow.served.drains > drains);
+      assert.ok(slow.received.every((text, i) => text.startsWith(`${i + 1} x`)));
+    });
+
+    test('can send more than a window, and is closed for a message over the limit', async (t) => {
+      const { open } = await start(t, { offersLinks });
+      const [client, other] = [await open(), await open()];
+      const texts = Array.from({ length: 12 }, (_, i) => `${i}`.padEnd(i % 2 === 0 ? maxMessageBytes : 0, '"'));
+      for (const text of texts) client.send(text);
+      await until(() => client.served.messages.length === texts.length);
+      assert.ok(client.served.messages.every((text, i) => text === texts[i]));
+      client.send('x'.repeat(maxMessageBytes + 1));
+      assert.equal((await client.closed)[0], 1009);
+      await until(() => client.served.closes === 1);
+      await roundTrip(other);
+    });
+
+    test('gets the last messages before the close frame, and none if it is terminated', async (t) => {
+      const { open } = await start(t, { offersLinks });
+      const [closed, dropped] = [await open(), await open()];
+      closed.served.socket.send('', 'last', '');
+      closed.served.socket.close(4400, 'Invalid');
+      dropped.served.socket.terminate();
+      assert.deepEqual([await closed.closed, closed.received], [[4400, 'Invalid'], ['last']]);
+      assert.equal((await dropped.closed)[0], 1006);
+      await until(() => closed.served.closes === 1 && dropped.served.closes === 1);
+    });
+
+    test('gets pongs, and ends with its token', async (t) => {
+      const { gateway, open } = await start(t, { offersLinks });
+      const [brief, other] = [await open({ expiresIn: 60 }), await open()];
+      brief.ping('here');
+      assert.equal(String(await once(brief, 'pong')), 'here');
+      gateway.clock.advance(600_000);
+      assert.equal((await brief.closed)[0], 1001);
+      await until(() => brief.served.closes === 1);
+      await roundTrip(other);
+    });
+
+    test("gets the BFF's response if it is refused, and 400 for an invalid handshake", async (t) => {
+      const { gateway, bff, open } = await start(t, { offersLinks });
+      const lines = ['Connection: Upgrade', 'Upgrade: websocket', 'Sec-WebSocket-Version: 13', 'Sec-WebSocket-Key: 1'];
+      const head = [...lines, 'Sec-WebSocket-Protocol: chat', `Authorization: Bearer ${await gateway.token()}`];
+      const response = await sendRaw(
+        gateway.port,
+        `GET /web/graphql HTTP/1.1\r\nHost: a\r\n${head.join('\r\n')}\r\n\r\n`,
+      );
+      assert.deepEqual(statuses(response.text), [400]);
+      await until(() => gateway.logs.some(({ status }) => status === 400) && bff.served.every(({ closes }) => closes));
+      bff.refuses = true;
+      await assert.rejects(open(), /Unexpected server response: 403/);
+    });
+
+    test('is closed with 1001 when the gateway stops', async (t) => {
+      const { gateway, open } = await start(t, { offersLinks });
+      const client = await open();
+      await gateway.stop();
+      assert.equal((await client.closed)[0], 1001);
+      await until(() => client.served.closes === 1);
+    });
+  });
+}
+
+test('what many clients get crosses their link once', async (t) => {
+  const { bff, open } = await start(t);
+  const clients = [];
+  for (let i = 0; i < 20; i++) clients.push(await open());
+  const [{ connection }] = bff.links;
+  const before = connection.bytesWritten;
+  for (const [i, { served }] of clients.entries()) served.socket.send(`${i} `, 'x'.repeat(10_000), '');
+  await until(() => clients.every(({ received }) => received.length === 1));
+  assert.ok(connection.bytesWritten - before < 11_000, `${connection.bytesWritten - before} bytes`);
+});
+
+test('clients lose their connections with the link, and the next one gets a new link', async (t) => {
+  const { bff, open } = await start(t);
+  const client = await open();
+  bff.links[0].connection.destroy();
+  assert.equal((await client.closed)[0], 1006);
+  await roundTrip(await open());
+  assert.deepEqual([bff.links.length, client.served.closes], [2, 1]);
+});
+
+test('a link that has become silent gets no more clients after one has given up', async (t) => {
+  const { gateway, bff, open } = await start(t);
+  await open();
+  const [{ connection }] = bff.links;
+  connection.pause();
+  const impatient = new WebSocket(`${gateway.url}/web/graphql`, ['chat', `bearer.${await gateway.token()}`]);
+  await until(() => connection.readableLength > 0);
+  impatient.on('error', () => {});
+  impatient._req.socket.resetAndDestroy();
+  await until(() => gateway.logs.some(({ status }) => status === 499));
+  await roundTrip(await open());
+  assert.equal(bff.links.length, 2);
+});
+
+test('a BFF that was replaced by an earlier release since its last check gets a tunnel', async (t) => {
+  const { bff, open } = await start(t, { takesLinks: false });
+  await roundTrip(await open());
+  assert.equal(bff.links.length, 0);
+});
+
+test('a client that sends faster than the BFF reads fills no more than its window', async (t) => {
+  const { bff, open } = await start(t);
+  const [flooding, other] = [await open(), await open()];
+  const [{ connection }] = bff.links;
+  connection.pause();
+  for (let i = 0; i < 300; i++) flooding.send('x'.repeat(100_000));
+  await until(() => connection.readableLength > 0);
+  // Each of these passes the gateway, which meanwhile reads all it may of the other client.
+  for (let i = 0; i < 50; i++) {
+    other.served.socket.send('', 'tick', '');
+    await once(other, 'message');
+    await turn();
+  }
+  other.send('behind the flood');
+  other.ping();
+  await once(other, 'pong');
+  let ahead = 0;
+  other.served.messages.push = () => (ahead = flooding.served.messages.length);
+  connection.resume();
+  await until(() => flooding.served.messages.length === 300);
+  assert.ok(ahead >= 1 && ahead <= 4, `${ahead} messages were ahead`);
+});
+
+test('a flood of pings closes only its own socket', async (t) => {
+  const { open } = await start(t);
+  const [flooding, other] = [await open(), await open()];
+  for (let i = 0; i < 1_000; i++) flooding.ping();
+  assert.equal((await flooding.closed)[0], 1013);
+  await roundTrip(other);
+});
