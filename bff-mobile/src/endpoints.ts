@@ -15,12 +15,14 @@ import { signalEndpoints } from './routes/signals.ts';
 import { syncEndpoints } from './routes/sync.ts';
 import { pageEndpoints } from './routes/topic-messages.ts';
 import { topicEndpoints } from './routes/topics.ts';
+import { unreadEndpoints } from './routes/unread.ts';
 
 /** The whole API, in the order of its reference. */
 export const endpoints: readonly Endpoint[] = [
   ...topicEndpoints,
   ...pageEndpoints,
   ...countEndpoints,
+  ...unreadEndpoints,
   ...publishEndpoints,
   ...messageEndpoints,
   ...syncEndpoints,

@@ -8,7 +8,8 @@ import { deadlineOf } from '@grapevine/shared/http/time-left.ts';
 import { type IdentityVerifier, requireScope } from '@grapevine/shared/identity/identity.ts';
 import { verifyGateway } from '@grapevine/shared/identity/verify-gateway.ts';
 import { z } from 'zod';
-import type { Endpoint, EndpointPorts } from './endpoint.ts';
+import { withoutNullFields } from './contract/absent-fields.ts';
+import type { Endpoint, EndpointPorts, RequestBody } from './endpoint.ts';
 import { sendReply } from './reply.ts';
 
 export interface ServePorts extends EndpointPorts {
@@ -35,11 +36,13 @@ export function serveEndpoint(endpoint: Endpoint, ports: ServePorts): Middleware
       signal: method === 'get' ? closeSignal(request.socket) : undefined,
     };
     const query = parseInput(querySchema, queryOf(request.originalUrl), 'query');
-    const body =
-      bodySchema &&
-      parseInput(bodySchema.of, await readJson(request, ports.maxRequestBytes), bodySchema.label ?? 'request');
+    const body = bodySchema && bodyOf(bodySchema, await readJson(request, ports.maxRequestBytes));
     sendReply(request, response, await endpoint.handle({ request, caller, query, body }, ports));
   };
+}
+
+function bodyOf({ of, documented = of, label = 'request' }: RequestBody<unknown>, json: unknown): unknown {
+  return parseInput(of, withoutNullFields(documented, json), label);
 }
 
 /** Every parameter is a string, or a list if it is repeated. */

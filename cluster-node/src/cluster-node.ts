@@ -163,7 +163,7 @@ export class ClusterNode implements NodeFacade, Stoppable {
       origin: this.origin,
       views,
       maxBodyBytes: parts.maxBodyBytes,
-      requireMatch: (message) => this.schemas.requireMatch(message),
+      schemas: this.schemas,
       step: (event) => this.#step(event),
       after: (delayMs, run) => {
         // Node keeps its list of such timers when the last one is cleared, and need not build another for the next publish.

@@ -5,6 +5,7 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { requirePublishable } from '@grapevine/shared/log/entry.ts';
 import { hlcFromHex, hlcToHex } from '@grapevine/shared/log/hlc.ts';
 import type { Admission } from './admission.ts';
+import type { MessageSchemas } from './message-schemas/message-schemas.ts';
 import type { EntryDraft } from './replication/core/entry-draft.ts';
 import type { PublishOrder, ReplicaEffect, ReplicaEvent } from './replication/core/events.ts';
 import type { Views } from './storage/views/views.ts';
@@ -53,8 +54,8 @@ export interface PublisherParts {
   readonly origin: string;
   readonly views: Views;
   readonly maxBodyBytes: number;
-  /** Throws if the message does not match the schema of its topic. Absent if there are no schemas. */
-  readonly requireMatch?: (message: Draft) => void;
+  /** Absent if there are no schemas. */
+  readonly schemas?: Pick<MessageSchemas, 'requireMatch' | 'withStoredType'>;
   /** Passes an event to the replica. */
   readonly step: (event: ReplicaEvent) => void;
   /** Calls `run` after `delayMs`, unless the returned function is called before. */
@@ -90,7 +91,10 @@ export class Publisher {
   /** Publishes the messages whose idempotency keys are new, all or none. `request` has passed `publishRequestSchema`. */
   publish(author: string, request: PublishRequest, admission?: Admission): Promise<PublishOutcome> {
     const draftOf = (message: Draft, index: number): EntryDraft => this.#draftOf(author, message, index);
-    return this.#write(author, request.messages, request, draftOf, admission);
+    const messages = request.messages.map((message) => this.#parts.schemas?.withStoredType(message) ?? message);
+    const written = this.#write(author, messages, request, draftOf, admission);
+    const isUnchanged = messages.every((message, i) => message === request.messages[i]);
+    return isUnchanged ? written : written.then((outcome) => withContentTypes(outcome, messages));
   }
 
   /** Writes a record of the nodes, which is not a message, and waits for other nodes like `publish`. */
@@ -186,7 +190,7 @@ export class Publisher {
     try {
       const body = Buffer.from(message.body);
       requireBodySize(body.length, this.#parts.maxBodyBytes);
-      this.#parts.requireMatch?.(message);
+      this.#parts.schemas?.requireMatch(message);
       const draft = { ...message, author, body };
       // An entry that cannot be encoded must fail here, not in the replica.
       requirePublishable(draft);
@@ -325,6 +329,13 @@ function at<Item>(items: readonly Item[], index: number): Item {
   const item = items[index];
   if (item === undefined) throw new RangeError('A settled publish has a place for every message.');
   return item;
+}
+
+function withContentTypes(outcome: PublishOutcome, stored: readonly Draft[]): PublishOutcome {
+  const results = outcome.results.map((result, i) =>
+    result.duplicate ? result : { ...result, contentType: at(stored, i).contentType },
+  );
+  return { ...outcome, results };
 }
 
 function outcomeOf(results: readonly Result[], acknowledged: boolean): PublishOutcome {

@@ -5,9 +5,9 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import process from 'node:process';
 import { promisify } from 'node:util';
-import { userToken } from '../fixtures/user-tokens.ts';
 import { root } from '../runner/test-files.ts';
 import type { Cluster } from './cluster.ts';
+import { tokenOf } from './revocation/credentials.ts';
 
 export interface Recipe {
   readonly code: string;
@@ -24,19 +24,22 @@ export async function recipesIn(page: string): Promise<Recipe[]> {
 }
 
 /**
- * Runs a program to its end and returns what it printed. After a comment `// Scopes: messages:post:rooms/*`, the
- * variable in `token: process.env.ADA` gets a token of `ada` with just these scopes.
+ * Runs a program to its end, and returns what it has printed. After a comment `// Scopes: messages:post:rooms/*`, the
+ * variable in `token: process.env.ADA` gets a token of `ada` with just these scopes. `signal` kills the program.
  */
 export async function runRecipe(
   cluster: Cluster,
   code: string,
-  variables: Record<string, string> = {},
+  variables: Readonly<Record<string, string>> = {},
+  signal?: AbortSignal,
 ): Promise<string> {
   const env: NodeJS.ProcessEnv = { ...process.env, ...variables, GATEWAY: cluster.gateway };
   const credentials = [...code.matchAll(/\/\/ Scopes: (.*)\n.*token: process\.env\.(\w+)/g)];
   assert.equal(credentials.length, code.split('connect(').length - 1, 'each client names its scopes');
-  for (const [, scope = '', name = ''] of credentials) env[name] = await userToken(cluster, name.toLowerCase(), scope);
+  for (const [, scope, name = ''] of credentials)
+    env[name] = await tokenOf(cluster.dataDir, name.toLowerCase(), { scope });
   // Users install the package. Here, the sources take its place.
   const program = ['--input-type=module', '--eval', code.replace('grapevine/client', '@grapevine/client/connect.ts')];
-  return (await promisify(execFile)(process.execPath, program, { cwd: root, env, timeout: 120_000 })).stdout;
+  const options = { cwd: root, env, timeout: 240_000, killSignal: 'SIGKILL', signal } as const;
+  return (await promisify(execFile)(process.execPath, program, options)).stdout;
 }

@@ -68,6 +68,39 @@ test('all references have a target', () => {
   }
 });
 
+test('objects have names, and null is a type, as code generators for Swift and Kotlin need it', () => {
+  const { schemas } = openApiDocument().components;
+  const unnamed = [];
+  for (const [name, schema] of Object.entries(schemas)) {
+    JSON.stringify(schema, (field, part) => {
+      if (part !== schema && part?.type === 'object' && part.properties !== undefined) unnamed.push(`${name}.${field}`);
+      assert.notEqual(part?.type, 'null', name);
+      return part;
+    });
+  }
+  assert.deepEqual(unnamed, []);
+  assert.deepEqual(schemas.Delta.properties.items.items, { $ref: '#/components/schemas/Message' });
+});
+
+test('every optional field of a request can be null', async () => {
+  const { schemas } = openApiDocument().components;
+  const withNulls = (example, { $ref, properties, required = [], items }) => {
+    if ($ref !== undefined) return withNulls(example, schemas[$ref.replace(/.*\//, '')]);
+    if (items !== undefined) return example.map((item) => withNulls(item, items));
+    if (properties === undefined) return example;
+    const fieldOf = (name) =>
+      name in example || required.includes(name) ? withNulls(example[name], properties[name]) : null;
+    return Object.fromEntries(Object.keys(properties).map((name) => [name, fieldOf(name)]));
+  };
+  for (const operation of endpoints.filter(({ body }) => body !== undefined)) {
+    const body = withNulls(operation.body.example, schemas[operation.body.name]);
+    const response = await call(operation, { body: JSON.stringify(body) });
+    const text = await response.text();
+    assert.ok(response.ok && !text.includes('"error"'), `${operation.id}: ${text}`);
+  }
+  assert.equal((await mobile.call(`/sync?filter=${encodeURIComponent('{"key":null}')}`)).status, 200);
+});
+
 test('every operation responds as described, and with 304 to its own ETag', async () => {
   for (const operation of endpoints) {
     // Each of these uses its dead letter up.

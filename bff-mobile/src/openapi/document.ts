@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { commonErrors } from '../contract/errors.ts';
 import { type Endpoint, type ResponseDescription, responseHeaders } from '../endpoint.ts';
 import { endpoints } from '../endpoints.ts';
+import { reference, withNamedParts } from './named-schemas.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 
@@ -20,7 +21,7 @@ const tags = [
 ];
 
 /** Version of the API. The first number is part of the path; the second one increases with every addition. */
-const apiVersion = '1.1';
+const apiVersion = '1.2';
 
 /** Returns the OpenAPI 3.1 document of the mobile API, generated from the schemas that validate requests and responses. */
 export function openApiDocument(): Json {
@@ -35,7 +36,7 @@ export function openApiDocument(): Json {
       title: 'Grapevine for mobile clients',
       version: apiVersion,
       description:
-        'Publish at any node, read at any other. Errors are problem documents (RFC 9457) with a `code`; the list of errors says which ones are retryable.',
+        'Publish at any node, read at any other. Errors are problem documents (RFC 9457) with a `code`; the list of errors says which ones are retryable. In requests, null stands for an absent field, unless the field gives null a meaning.',
       license: { name: 'MIT', identifier: 'MIT' },
       contact: { name: 'The operators of this cluster' },
     },
@@ -48,7 +49,7 @@ export function openApiDocument(): Json {
         bearer: { type: 'http', scheme: 'bearer', bearerFormat: 'JWT' },
         apiKey: { type: 'apiKey', in: 'header', name: 'X-API-Key' },
       },
-      schemas: Object.fromEntries([...schemas].map(([name, schema]) => [name, jsonSchema(schema, ioOf(name))])),
+      schemas: withNamedParts(new Map([...schemas].map(([name, schema]) => [name, jsonSchema(schema, ioOf(name))]))),
     },
   };
 }
@@ -135,10 +136,6 @@ const retryAfter = { description: 'Seconds to wait before a retry.', schema: { t
 
 function tellsWhen(code: ErrorCode): boolean {
   return catalogue[code].status === 429 || catalogue[code].status === 503;
-}
-
-function reference(name: string): Json {
-  return { $ref: `#/components/schemas/${name}` };
 }
 
 /** Converts a schema to JSON Schema 2020-12, which OpenAPI 3.1 uses. */

@@ -1,6 +1,9 @@
 import { cancelJob } from '@grapevine/shared/cluster-client/cancel-job.ts';
+import { expected } from '@grapevine/shared/contracts/expected.ts';
 import { hashSchema } from '@grapevine/shared/contracts/identifiers.ts';
 import { jobStatusSchema, type KnownJobStatus } from '@grapevine/shared/contracts/job-api.ts';
+import { jsonTextProblem } from '@grapevine/shared/contracts/json-text.ts';
+import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { wholeNumber } from '@grapevine/shared/contracts/whole-number.ts';
 import type { BffRequest } from '@grapevine/shared/http/bff-server.ts';
@@ -49,11 +52,22 @@ export const jobEndpoints = [
       wait: wholeNumber(0, maxWaitSeconds)
         .optional()
         .describe('Seconds for which the response waits for the end of the job.'),
+      seenProgress: z
+        .string()
+        .refine(
+          (text) => text === '' || jsonTextProblem(text, limits.progressBytes) === undefined,
+          expected('the JSON of a progress, or empty text'),
+        )
+        .optional()
+        .describe(
+          'With `wait`: the `progress` of the last response, or empty text for none. The wait also ends when the job has another one.',
+        ),
     }),
     responses: content('The state of the job.', { name: 'Job', of: jobSchema }),
     errors: [...queueErrors, 'INVALID_TOPIC', 'NO_GROUP', 'NOT_FOUND'],
-    async handle({ request, caller, query: { wait = 0 } }, { cluster }) {
-      return { body: jobView(await cluster.jobs.read(caller, groupOf(request), jobIdOf(request), wait * 1_000)) };
+    async handle({ request, caller, query: { wait = 0, seenProgress } }, { cluster }) {
+      const status = await cluster.jobs.read(caller, groupOf(request), jobIdOf(request), wait * 1_000, seenProgress);
+      return { body: jobView(status) };
     },
   }),
   endpoint({

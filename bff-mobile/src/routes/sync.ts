@@ -2,12 +2,14 @@ import { expected } from '@grapevine/shared/contracts/expected.ts';
 import { failIfExpiredText, historyExpired } from '@grapevine/shared/contracts/expired-history.ts';
 import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
 import { hashSchema, tokenSchema } from '@grapevine/shared/contracts/identifiers.ts';
+import { messageFilterSchema } from '@grapevine/shared/contracts/message-filter.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { jsonParameter } from '@grapevine/shared/contracts/query-parameters.ts';
 import { parseSelection, selectionLimits, syncQueryOf } from '@grapevine/shared/contracts/selection.ts';
 import { topicPatternSchema } from '@grapevine/shared/contracts/topic-pattern.ts';
 import { wholeNumber } from '@grapevine/shared/contracts/whole-number.ts';
 import { z } from 'zod';
+import { withoutNullFields } from '../contract/absent-fields.ts';
 import { clientTokenSchema, requiredConsistency, tokenParameter } from '../contract/consistency-header.ts';
 import { readErrors } from '../contract/errors.ts';
 import { messageSchema, messageView } from '../contract/message.ts';
@@ -70,7 +72,7 @@ export const syncEndpoints = [
     tag: 'offline',
     summary: 'Fetch new messages',
     description:
-      'Messages that the client has not received yet, from any node. Send the last `token` as `since`; without it, the response starts with the oldest messages. If `more` is true, send the next request immediately. With `wait`, the response is delayed until there are new messages, at most for this many seconds.',
+      'Messages that the client has not received yet, from any node. Send the last `token` as `since`; without it, the response starts with the oldest messages. If `more` is true, send the next request immediately. With `wait`, the response is delayed until there are new messages, at most for this many seconds. A token also covers the topics that the caller could not read or did not ask for, so read the pages of a topic that it has newly joined.',
     scope: operations.sync.scope,
     parameters: [tokenParameter, ifNoneMatch],
     query: syncQuerySchema,
@@ -84,7 +86,7 @@ export const syncEndpoints = [
       const { wait, since, newestPerKey, failIfExpired, topics = ['*'], filter, ...query } = given;
       // A first read has no copy that could be outdated.
       const isChecked = failIfExpired === 'true' && since !== undefined;
-      const selection = parseSelection(topics, filter);
+      const selection = parseSelection(topics, withoutNullFields(messageFilterSchema, filter));
       const required = requiredConsistency(request);
       const read = async (from: string | undefined, consistency: string | undefined) => {
         const response = await ports.cluster.call(caller, 'sync', {

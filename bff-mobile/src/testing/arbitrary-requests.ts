@@ -4,7 +4,8 @@ import fc from '@grapevine/test/fixtures/fast-check.ts';
 /** The part of JSON Schema that the document uses. */
 export interface JsonSchema {
   readonly $ref?: string;
-  readonly type?: string;
+  /** A list names a type and `null`. */
+  readonly type?: string | readonly [string, 'null'];
   readonly enum?: readonly unknown[];
   readonly pattern?: string;
   readonly minLength?: number;
@@ -71,6 +72,7 @@ export function fitting(schema: JsonSchema, name: string, known: Known): fc.Arbi
   const named = known[name];
   if (named !== undefined) return fc.constantFrom(...named);
   if (schema.enum !== undefined) return fc.constantFrom(...schema.enum);
+  if (typeof schema.type === 'object') return fc.option(fitting({ ...schema, type: schema.type[0] }, name, known));
   switch (schema.type) {
     case 'integer':
     case 'number': {

@@ -133,10 +133,10 @@ async function messageOf(
     if (first !== undefined) return requireAccess(first, identity);
     throw new GrapevineError('NOT_YET', 'The first message with this idempotency key is not readable yet.');
   }
-  const { id, origin, seq, hlc } = result;
+  const { id, origin, seq, hlc, contentType = draft.contentType } = result;
   const { idempotencyKey: _idempotencyKey, ...sent } = draft;
   const content = draftAs(identity, sent, 0);
-  return { ...content, key: content.key ?? null, id, origin, seq, hlc, author: identity.subject };
+  return { ...content, contentType, key: content.key ?? null, id, origin, seq, hlc, author: identity.subject };
 }
 
 /** Authors get their own earlier messages also with a credential that only allows writing. */

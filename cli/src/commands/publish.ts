@@ -98,7 +98,11 @@ async function saveReceipt(
 ): Promise<void> {
   try {
     const proof = await client.proof(message.id, token);
-    const result = verifyMessageProof(proof, { message });
+    const asSent = verifyMessageProof(proof, { message });
+    // Under a schema, nodes store every message with a type of JSON.
+    const asJson = { ...message, contentType: 'application/json' };
+    const result =
+      asSent.valid || message.contentType === undefined ? asSent : verifyMessageProof(proof, { message: asJson });
     if (!result.valid) throw new CommandError(printableLine(result.reason));
     await writeJson(path, proof);
   } catch (error) {

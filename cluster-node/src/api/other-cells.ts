@@ -11,6 +11,7 @@ const placeFields: Partial<Record<OperationName, readonly Field[]>> = {
   readPage: ['after', 'before'],
   readState: ['after', 'before'],
   countMessages: ['after', 'since'],
+  countUnread: ['since'],
   inspectGroup: ['after'],
   sync: ['since'],
   stream: ['since'],

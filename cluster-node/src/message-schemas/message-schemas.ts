@@ -1,4 +1,5 @@
 import { encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
+import { isJsonType } from '@grapevine/shared/contracts/json-type.ts';
 import type { Draft } from '@grapevine/shared/contracts/message.ts';
 import type { JsonSchema, SetSchemaRequest, SetSchemaResponse } from '@grapevine/shared/contracts/message-schema.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
@@ -54,24 +55,26 @@ export class MessageSchemas {
   }
 
   /** Throws `SCHEMA_MISMATCH` if a schema applies to the message and its body does not match. Call it when nothing is `loading`. */
-  requireMatch({ topic, body, key }: Pick<Draft, 'topic' | 'body' | 'key'>): void {
-    const applied = this.#schemas.of(topic);
-    // An empty body with a key says that what the key names has ended.
-    if (applied === undefined || (body === '' && key !== undefined)) return;
-    this.requireMatchWith(applied, body);
+  requireMatch(message: Draft): void {
+    const applied = this.#appliedTo(message);
+    if (applied === undefined) return;
+    this.requireMatchWith(applied, message.body);
+    if (isReadAsBytes(message)) this.#refuse(applied, { pointer: '', reason: 'must be JSON, not bytes in base64' });
+  }
+
+  /**
+   * Returns a message with the content type under which it is stored. Under a schema, that is a type of JSON: readers
+   * would take `{"title":"Paint"}` as `text/plain` for a string, although the schema demands an object.
+   */
+  withStoredType(message: Draft): Draft {
+    const isMislabelled = this.#appliedTo(message) !== undefined && !isJsonType(message.contentType);
+    return isMislabelled ? { ...message, contentType: 'application/json' } : message;
   }
 
   /** Throws `SCHEMA_MISMATCH` if the body does not match this schema. Call it when nothing is `loading`. */
   requireMatchWith(schema: SchemaVersion, body: string): void {
     const mismatch = mismatchIn(body, this.#validatorOf(schema));
-    if (mismatch === undefined) return;
-    this.mismatches++;
-    const { pattern, version } = schema;
-    const { pointer, reason } = mismatch;
-    const detail = `${pointer === '' ? 'The body' : pointer} ${reason} (schema of ${pattern}, version ${version}).`;
-    throw new GrapevineError('SCHEMA_MISMATCH', detail, {
-      extensions: { pointer, reason, schema: { pattern, version } },
-    });
+    if (mismatch !== undefined) this.#refuse(schema, mismatch);
   }
 
   /** Sets or removes a schema; see `setSchemaRequestSchema`. Throws `NOT_FOUND` if there is none to remove. */
@@ -94,6 +97,19 @@ export class MessageSchemas {
     const change = { pattern, version, ...(schema === undefined ? {} : { schema }) };
     const { results, token } = await this.#write(schemaRecord(requester, change), concern);
     return { version, heldBy: Math.min(...results.map(({ heldBy }) => heldBy)), token, warnings };
+  }
+
+  #appliedTo({ topic, body, key }: Draft): SchemaVersion | undefined {
+    // An empty body with a key says that what the key names has ended.
+    return body === '' && key !== undefined ? undefined : this.#schemas.of(topic);
+  }
+
+  #refuse({ pattern, version }: SchemaVersion, { pointer, reason }: Mismatch): never {
+    this.mismatches++;
+    const detail = `${pointer === '' ? 'The body' : pointer} ${reason} (schema of ${pattern}, version ${version}).`;
+    throw new GrapevineError('SCHEMA_MISMATCH', detail, {
+      extensions: { pointer, reason, schema: { pattern, version } },
+    });
   }
 
   /** Compiles current schemas before messages need them. */
@@ -146,6 +162,11 @@ function requireCompatible(compiler: Compiler, current: JsonSchema | undefined, 
   const { place, reason } = problem;
   const detail = `${place === '' ? 'The body' : place} ${reason}, although the current schema accepts it.`;
   throw new GrapevineError('SCHEMA_INCOMPATIBLE', detail, { extensions: { place, reason } });
+}
+
+/** `1234` and `true` are both JSON and base64, and the header makes readers decode the latter. */
+function isReadAsBytes({ body, headers }: Draft): boolean {
+  return headers['content-transfer-encoding']?.toLowerCase() === 'base64' && /^[\s\w+]+$/.test(body);
 }
 
 function mismatchIn(body: string, validator: Validator): Mismatch | undefined {

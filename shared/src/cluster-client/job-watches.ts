@@ -31,8 +31,12 @@ export class JobWatches {
     this.#followers = new JobFollowers(calls, subject);
   }
 
-  /** Returns the status of a job once it has ended, or after `waitMs`. Throws `NOT_FOUND` instead of returning the state `unknown`. */
-  async read(caller: Caller, group: string, id: string, waitMs = 0): Promise<KnownJobStatus> {
+  /**
+   * Returns the status of a job once it has ended, or after `waitMs`. With `seenProgress`, it also returns once the job
+   * has another progress than that; empty text stands for none. Throws `NOT_FOUND` instead of returning the state
+   * `unknown`.
+   */
+  async read(caller: Caller, group: string, id: string, waitMs = 0, seenProgress?: string): Promise<KnownJobStatus> {
     const statuses = this.watch(caller, group, [id]);
     const stop = (): void => void statuses.return();
     const untilMs = this.#clock.monotonicMs() + waitMs;
@@ -42,7 +46,8 @@ export class JobWatches {
       for await (const status of statuses) {
         last = status;
         const leftMs = untilMs - this.#clock.monotonicMs();
-        if (leftMs <= 0) break;
+        const hasProgressed = seenProgress !== undefined && (status.progress ?? '') !== seenProgress;
+        if (leftMs <= 0 || hasProgressed) break;
         clearTimeout(timer);
         timer = setTimeout(stop, leftMs);
       }

@@ -133,6 +133,8 @@ export const builtInRoutes: RouteInput[] = [
     scopes: publishers,
   },
   { ...mobileApi, name: 'mobile-topic', path: '/mobile/v1/topics/{topic}/**' },
+  // A read, although its method is POST.
+  { ...mobileCalls, name: 'mobile-unread', path: '/mobile/v1/unread', scopes: operations.countUnread.scope },
   schemasApi,
   { ...schemasApi, name: 'mobile-schema', path: '/mobile/v1/schemas/{pattern}/**' },
   {

@@ -9,6 +9,10 @@ export const limits = {
   defaultPageSize: 20,
   /** Messages that one count reaches: more than a badge shows, and as much work for a node as a page. */
   countedMessages: 1_000,
+  /** The highest count of unread messages. A badge has room for two digits, and `useUnread` stops there too. */
+  unreadMessages: 99,
+  /** Topics in one request for unread counts: the rooms of a long list. Each costs one call to a node. */
+  unreadTopics: 100,
   /** Ids in one batch read: the URL stays below half of Node's 16 KiB header limit. */
   idsPerRead: 100,
   /**

@@ -109,6 +109,17 @@ const messageOperations = {
     response: messageCountSchema,
     node: 'withData',
   },
+  /**
+   * Counts what others have written after the token `since`, without edits and deleted messages. Nodes of release 0.3.0
+   * respond with `NOT_FOUND`, so that others are asked.
+   */
+  countUnread: {
+    ...ofTopic,
+    path: '/v1/topics/:topic/unread',
+    query: consistentQuery.extend({ since: textParameter.optional() }),
+    response: messageCountSchema,
+    node: 'withData',
+  },
   /** Throws `NOT_FOUND` if the topic has no messages. */
   readTopic: { ...ofTopic, path: '/v1/topics/:topic', query: consistentQuery, response: api.topicSchema },
   /** Topics in byte order of their names, after the name `after`. */

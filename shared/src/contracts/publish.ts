@@ -38,6 +38,8 @@ const publishResultSchema = z.object({
   heldBy: z.int().min(1),
   /** Whether this message may still be replaced on all nodes by another one with the same idempotency key. False without a key. */
   idMayChange: z.boolean(),
+  /** As it is stored. Present if a schema has changed that of a message in the request. */
+  contentType: z.string().optional(),
 });
 export type PublishResult = z.infer<typeof publishResultSchema>;
 

@@ -1,4 +1,5 @@
 /** Compares a message as an API has shown it with the entry that its origin signed. */
+import { isJsonType } from '../contracts/json-type.ts';
 import type { Entry } from '../log/entry.ts';
 import { hlcMs, hlcToHex } from '../log/hlc.ts';
 
@@ -19,8 +20,6 @@ export interface ShownMessage {
   readonly seq?: number;
   readonly hlc?: string;
 }
-
-const jsonTypes = /^application\/([\w.-]+\+)?json\b/i;
 
 /** Returns the names of the fields of `shown` that differ from the entry with this id. */
 export function differingFields(shown: ShownMessage, id: string, entry: Entry): string[] {
@@ -49,7 +48,7 @@ export function differingFields(shown: ShownMessage, id: string, entry: Entry): 
 /** The text `5` can be JSON for a number, or the parsed value of `"5"`. Only the library's messages have `endsKey`. */
 function hasBody({ body, bytes, endsKey }: ShownMessage, text: string, { contentType }: Entry): boolean {
   const isParsed = typeof body !== 'string' || endsKey !== undefined;
-  if (!isParsed || bytes !== undefined || !jsonTypes.test(contentType)) return body === text;
+  if (!isParsed || bytes !== undefined || !isJsonType(contentType)) return body === text;
   try {
     return JSON.stringify(body, exactNumbers) === JSON.stringify(JSON.parse(text), exactNumbers);
   } catch {

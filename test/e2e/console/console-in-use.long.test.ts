@@ -104,6 +104,61 @@ test('a queue names its workers, and a redrive of all letters ends although they
   assert.deepEqual(screen.complaints, []);
 });
 
+test('an open dialog keeps its action when a colleague has done the same, and stays while it runs', async (t) => {
+  const queue = operator.queue('bookings');
+  await queue.define({ orderAcrossAuthors: true });
+  const screen = await open(t);
+  const { page } = screen;
+  await screen.go('#/queues/bookings');
+  await page.getByText('by key across authors, one at a time').waitFor();
+  await page.getByRole('button', { name: 'Pause…' }).click();
+  await queue.define({ paused: true });
+  await page.locator('button', { hasText: 'Resume…' }).waitFor();
+  await screen.picture('queue-paused-meanwhile');
+  const sent = Promise.withResolvers();
+  await page.route('**/web/graphql', async (route) => {
+    if (route.request().postData().includes('defineQueueGroup')) await sent.promise;
+    return route.continue();
+  });
+  const dialog = page.getByRole('dialog');
+  await dialog.getByRole('button', { name: 'Pause', exact: true }).click();
+  await dialog.getByRole('button', { name: 'Cancel', disabled: true }).waitFor();
+  await page.keyboard.press('Escape');
+  assert.equal(await dialog.isVisible(), true);
+  sent.resolve();
+  await dialog.waitFor({ state: 'detached' });
+  assert.equal((await queue.inspect()).paused, true);
+});
+
+test('a redrive of all letters can be stopped, and says how far it got', async (t) => {
+  await operator.queue('parcels').define({});
+  const headers = { 'grapevine-dead-group': 'parcels', 'grapevine-dead-topic': 'parcels' };
+  await operator.publishAll(Array.from({ length: 250 }, (_, i) => ({ topic: 'parcels.dead', body: `${i}`, headers })));
+  await untilDead('parcels', 250);
+  const screen = await open(t);
+  const { page } = screen;
+  await screen.go('#/queues/parcels');
+  const [started, stopped] = [Promise.withResolvers(), Promise.withResolvers()];
+  let requests = 0;
+  await page.route('**/web/graphql', async (route) => {
+    if (!route.request().postData().includes('redriveDeadLetters')) return route.continue();
+    requests++;
+    started.resolve();
+    await stopped.promise;
+    return route.continue();
+  });
+  await page.getByRole('button', { name: 'Redrive all…' }).click();
+  await page.getByRole('dialog').getByRole('button', { name: 'Redrive all' }).click();
+  await started.promise;
+  await screen.picture('queue-redriving');
+  await page.getByRole('dialog').getByRole('button', { name: 'Stop' }).click();
+  stopped.resolve();
+  const [redriven] = /\d+/.exec(await page.getByText('Stopped. Redrove').innerText());
+  await untilDead('parcels', 250 - redriven);
+  assert.equal(requests, 1);
+  assert.deepEqual(screen.complaints, []);
+});
+
 test('a token for one topic sees its queue, and no body from another topic', async (t) => {
   await startRejecting(t, 'salaries', 'payroll', 'secret reason');
   const { id } = await operator.publish('salaries', 'secret body');

@@ -14,10 +14,11 @@ import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { readIdentityKey } from '../../fixtures/key-files.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
-import { userToken } from '../../fixtures/user-tokens.ts';
 import { errorOf, request } from '../clients.ts';
 import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
+import { grapevine } from '../command.ts';
 import { nodeApis, untilRootsEqual } from '../node-api.ts';
+import { tokenOf as signedToken } from '../revocation/credentials.ts';
 import { type Operation, publishedOperations } from './published-operations.ts';
 
 /** Add each new operation to one of these lists. Each list has a test below. */
@@ -35,7 +36,7 @@ const uses = {
   needsRead: {
     GraphQL: `inclusionProof message messageCount messages node topic topics
       messageAdded messageErased presenceChanged signals`,
-    REST: 'listTopics listMessages readState countMessages getMessage getProof sync waitForSignals readPresence',
+    REST: 'listTopics listMessages readState countMessages countUnread getMessage getProof sync waitForSignals readPresence',
     gRPC: 'Messages/Get Messages/List Messages/Count Messages/Subscribe Presence/WatchSignals Presence/WatchMembers',
   },
   isForbidden: {
@@ -76,7 +77,7 @@ const namesOf = (use) =>
 const newRoom = () => `rooms/${randomUUID()}`;
 const clientWith = (token) => resources.adopt(connect({ url: cluster.gateway, token }), (one) => one.close());
 
-const tokenOf = (subject, scope = member) => userToken(cluster, subject, scope);
+const tokenOf = (subject, scope = member) => signedToken(cluster.dataDir, subject, { scope });
 
 /** Calls an operation with valid arguments, of which `values` replace some. */
 function call(name, token, values = {}) {
@@ -226,6 +227,25 @@ for (const name of namesOf(uses.publishes)) {
     assert.deepEqual(await stored(topic), []);
   });
 
+  test(`${name}: what has passed a schema reaches readers as JSON, whatever its content type`, async () => {
+    const topic = newRoom();
+    const token = await tokenOf('ada');
+    const schema = { type: ['object', 'number'] };
+    assert.equal(await call('REST setSchema', cluster.tokens.operator, { pattern: topic, schema }), 'ok');
+    await stored(topic);
+    for (const contentType of [undefined, 'text/html', 'application/ld+json'])
+      assert.equal(await call(name, token, { topic, contentType, body: '{"title":"Paint"}' }), 'ok');
+    const asBytes = { topic, body: '1234', headers: { 'content-transfer-encoding': 'base64' } };
+    assert.equal(await call(name, token, asBytes), 'SCHEMA_MISMATCH');
+    await stored(topic);
+    const { messages } = await operator.messages(topic);
+    assert.deepEqual(messages.map(({ body, contentType }) => `${body.title} ${contentType}`).sort(), [
+      'Paint application/json',
+      'Paint application/json',
+      'Paint application/ld+json',
+    ]);
+  });
+
   test(`${name}: with messages:share, the last write of a key wins, and nothing else is allowed`, async () => {
     const [topic, unshared] = [newRoom(), newRoom()];
     const [ada, bob] = await Promise.all(
@@ -354,6 +374,18 @@ test('GraphQL returns the stored key with the published message', async () => {
   const json = { query, variables: { input: { topic: newRoom(), body: 'Hello', key: 'k' } } };
   const { body } = await request(`${cluster.gateway}/web/graphql`, { token: await tokenOf('ada'), json });
   assert.equal(body.data.publish.message.key, '~ada~k');
+});
+
+test('GraphQL and receipts expect the content type that a schema gives to a message', async () => {
+  const topic = newRoom();
+  await call('REST setSchema', cluster.tokens.operator, { pattern: topic });
+  await stored(topic);
+  const query = 'mutation ($input: PublishInput!) { publish(input: $input) { message { contentType } } }';
+  const json = { query, variables: { input: { topic, body: '{}' } } };
+  const { body } = await request(`${cluster.gateway}/web/graphql`, { token: await tokenOf('ada'), json });
+  assert.equal(body.data.publish.message.contentType, 'application/json');
+  const receipt = ['--receipt', join(cluster.dataDir, 'receipt.json'), '--data-dir', cluster.dataDir];
+  assert.equal((await grapevine('publish', topic, '{}', '--content-type', 'text/plain', ...receipt)).stderr, '');
 });
 
 test('an erasure waits for the versions that its caller knows', async () => {

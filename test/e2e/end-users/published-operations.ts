@@ -98,7 +98,7 @@ async function restOperations(gateway: string): Promise<[string, Operation][]> {
   const { paths, components }: OpenApi = JSON.parse(await readFile(join(root, 'bff-mobile/openapi.json'), 'utf8'));
   const bodyOf = (name: string, { $ref, items, properties }: JsonSchema, values: Values): unknown => {
     if ($ref !== undefined) return bodyOf(name, components.schemas[$ref.replace(/.*\//, '')] ?? {}, values);
-    if (items?.properties !== undefined) return [bodyOf(name, items, values)];
+    if (items?.$ref !== undefined) return [bodyOf(name, items, values)];
     if (properties === undefined) return values[name];
     return Object.fromEntries(Object.entries(properties).map(([key, one]) => [key, bodyOf(key, one, values)]));
   };

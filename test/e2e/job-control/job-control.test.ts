@@ -10,11 +10,11 @@ import { Outcome, Queues } from '@grapevine/bff-service/generated/grapevine/v1/q
 import { connect, type Grapevine, JobCancelled, JobPostponed, JobRejected } from '@grapevine/client/connect.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
-import { userToken } from '../../fixtures/user-tokens.ts';
 import { request } from '../clients.ts';
 import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
 import { grapevine } from '../command.ts';
 import { recipesIn, runRecipe } from '../recipes.ts';
+import { tokenOf } from '../revocation/credentials.ts';
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
@@ -169,7 +169,7 @@ test('a group that is ordered across authors runs one job of a key at a time, wh
   const queue = operator.queue(group);
   const [ada, bob] = await Promise.all(
     ['ada', 'bob'].map(async (name) => {
-      const token = await userToken(cluster, name, `messages:post:${group}`);
+      const token = await tokenOf(cluster.dataDir, name, { scope: `messages:post:${group}` });
       return resources.adopt(connect({ url: cluster.gateway, token }), (one) => one.close()).queue(group);
     }),
   );

@@ -13,6 +13,8 @@ import { MobileClient } from '../clients.ts';
 import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
 import { Shell } from '../readme/shell.ts';
 import { masked, snippetsOf } from '../readme/snippets.ts';
+import { runRecipe } from '../recipes.ts';
+import { tokenOf } from '../revocation/credentials.ts';
 
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
@@ -32,11 +34,18 @@ before(async () => {
     ...process.env,
     PATH: `${join(root, 'node_modules/.bin')}:${process.env['PATH']}`,
     GATEWAY: cluster.gateway,
-    TOKEN: cluster.tokens.operator,
+    TOKEN: await tokenOf(dataDir, 'shop', { scope: /--subject shop --scope '(.*?)'/.exec(page)[1] }),
     SCHEMA: join(root, 'bff-service/proto'),
     GRAPEVINE_DATA_DIR: dataDir,
   };
 });
+
+/** Returns the variables for a worker, with a token that has the scopes which `text` names for its group. */
+async function asWorker(group: string, text: string) {
+  const scope = `queues:work:${group} messages:read:${group}`;
+  assert.ok(text.includes(scope), scope);
+  return { ...environment, TOKEN: await tokenOf(cluster.dataDir, 'worker', { scope }) };
+}
 
 /** The program in this language, as a file. */
 async function programIn(language: string, name: string): Promise<string> {
@@ -90,7 +99,7 @@ test('the Python program publishes by a stream', async () => {
 test('the Python worker does its jobs, and stops cleanly', async () => {
   const client = new MobileClient(cluster.gateway, cluster.tokens.mobile);
   await client.publish({ topic: 'invoices', body: 'in Python' });
-  const env = { ...environment, PYTHONPATH: folder };
+  const env = { ...(await asWorker('invoices', page)), PYTHONPATH: folder };
   const child = spawn('/usr/bin/python3', [join(root, 'docs/examples/python/worker.py')], { cwd: folder, env });
   resources.defer(() => void child.kill('SIGKILL'));
   let printed = '';
@@ -112,7 +121,7 @@ test('the worker and the commands of the guide to work queues do what it says', 
   const start = async (code) => {
     // Users install the package. Its own test does the same; here, the sources take its place.
     await writeFile(join(folder, 'worker.mjs'), code.replace('grapevine/client', '@grapevine/client/connect.ts'));
-    const child = spawn(process.execPath, ['worker.mjs'], { cwd: folder, env: environment });
+    const child = spawn(process.execPath, ['worker.mjs'], { cwd: folder, env: await asWorker('invoices', code) });
     const closed = once(child, 'close');
     const stop = async () => void (child.kill() && (await closed));
     resources.defer(stop);
@@ -120,7 +129,8 @@ test('the worker and the commands of the guide to work queues do what it says', 
     return stop;
   };
   const stopWorker = await start(worker);
-  const shell = resources.adopt(new Shell(folder, environment), (one) => one.end());
+  // The commands are those of an operator, and find its token in the data folder. `curl` gets that of a worker.
+  const shell = resources.adopt(new Shell(folder, await asWorker('letters', guide)), (one) => one.end());
   await shell.run(`grapevine() { node ${join(root, 'bin/grapevine.js')} "$@"; }`);
   const snippets = snippetsOf(guide);
   assert.ok(snippets.length >= 6);
@@ -139,4 +149,24 @@ test('the worker and the commands of the guide to work queues do what it says', 
     if (output !== undefined) assert.equal(masked(shown), masked(output), commands);
   }
   await until('the corrected worker has done the redriven job', () => printed.includes('paid lost order'), 90_000);
+});
+
+test('the settings and the cron job of the guide to work queues need only the scopes that it names', async () => {
+  const guide = await readFile(join(root, 'docs/queues.md'), 'utf8');
+  const scopes = {
+    bookings: 'queues:work:bookings messages:read:bookings',
+    eu: 'queues:work:eu messages:read:invoices',
+    mails: 'queues:work:mails messages:read:mails',
+    invoices: 'messages:write:invoices',
+  };
+  const calls = [...guide.matchAll(/```js\n(await grapevine\.\w+\('(\w+)'.*)\n```/g)];
+  assert.equal(calls.length, 5);
+  for (const [, call, name] of calls) {
+    const program = `import { connect } from 'grapevine/client';
+      // Scopes: ${scopes[name]}
+      const grapevine = connect({ url: process.env.GATEWAY, token: process.env.SERVICE });
+      ${call}
+      grapevine.close();`;
+    await runRecipe(cluster, program);
+  }
 });

@@ -1,6 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { type ApiError, apiErrorOf } from '../api/graphql.ts';
+import { closingOnlyBy } from './closing-only-by.ts';
 import { Problem } from './problem.tsx';
 
 interface ConfirmDialogProps {
@@ -11,22 +12,41 @@ interface ConfirmDialogProps {
   readonly action: string;
   readonly busy: string;
   readonly isDangerous?: boolean;
-  readonly run: () => Promise<void>;
+  /** Whether `run` works in steps, and ends early when its signal is aborted. Other actions cannot be stopped. */
+  readonly canStop?: boolean;
+  readonly run: (stop: AbortSignal) => Promise<void>;
   /** `done` is true if the action succeeded. */
   readonly onClose: (done: boolean) => void;
 }
 
-/** Asks for confirmation, and runs an action. */
+/**
+ * Asks for confirmation, and runs an action. Both stay as they were when it opened: the page behind it keeps changing,
+ * and "Pause" must not turn into "Resume" under the pointer. It stays open while the action runs.
+ */
 export function ConfirmDialog(props: ConfirmDialogProps) {
-  const { title, children, action, busy, isDangerous = false, run, onClose } = props;
+  const { onClose } = props;
+  const [{ title, children, action, busy, isDangerous = false, canStop = false, run }] = useState(props);
   const dialog = useRef<HTMLDialogElement>(null);
   const [problem, setProblem] = useState<ApiError | undefined>();
   const [isBusy, setBusy] = useState(false);
   const isDone = useRef(false);
-  useEffect(() => dialog.current?.showModal(), []);
+  const stop = useRef(new AbortController());
+  const [isStopping, setStopping] = useState(false);
+  useEffect(() => {
+    dialog.current?.showModal();
+    return () => stop.current.abort();
+  }, []);
+  const cancel = (): void => {
+    if (!isBusy) dialog.current?.close();
+    else if (canStop) {
+      stop.current.abort();
+      setStopping(true);
+    }
+  };
   const confirm = (): void => {
     setBusy(true);
-    run()
+    stop.current = new AbortController();
+    run(stop.current.signal)
       .then(() => {
         isDone.current = true;
         // A poll may have seen the result already, and removed the dialog with its row. Closing returns the focus to where it was.
@@ -36,16 +56,22 @@ export function ConfirmDialog(props: ConfirmDialogProps) {
       .catch((error: unknown) => {
         setProblem(apiErrorOf(error));
         setBusy(false);
+        setStopping(false);
       });
   };
   return (
-    <dialog ref={dialog} aria-labelledby="confirm-title" onClose={() => onClose(isDone.current)}>
+    <dialog
+      ref={dialog}
+      aria-labelledby="confirm-title"
+      {...closingOnlyBy(cancel)}
+      onClose={() => onClose(isDone.current)}
+    >
       <h2 id="confirm-title">{title}</h2>
       {children}
       <Problem problem={problem} />
       <div class="actions">
-        <button type="button" onClick={() => dialog.current?.close()}>
-          Cancel
+        <button type="button" disabled={isBusy && (!canStop || isStopping)} onClick={cancel}>
+          {isBusy && canStop ? 'Stop' : 'Cancel'}
         </button>
         <button type="button" class={isDangerous ? 'danger' : 'primary'} disabled={isBusy} onClick={confirm}>
           {isBusy ? busy : action}

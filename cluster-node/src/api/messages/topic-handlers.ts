@@ -13,15 +13,17 @@ import type { MessageFilter } from '../../storage/views/message-filter.ts';
 import { messageJson } from '../../storage/views/message-json.ts';
 import { viewsFor } from '../authorize.ts';
 import { isUnchanged } from '../conditional.ts';
+import { resumeVector } from '../consistency.ts';
 import { type Exchange, type Handler, type Handlers, responded } from '../dispatcher.ts';
 import { boundsOf, cursorsOf, progressAt } from './page-cursors.ts';
 import { countThatFits } from './response-size.ts';
+import { countUnreadMessages } from './unread-messages.ts';
 
 type PageQuery = Parameters<Handler<'readPage'>>[0];
 
 export function topicHandlers(
   service: NodeFacade,
-): Handlers<'listTopics' | 'readTopic' | 'readPage' | 'readState' | 'countMessages'> {
+): Handlers<'listTopics' | 'readTopic' | 'readPage' | 'readState' | 'countMessages' | 'countUnread'> {
   return {
     listTopics({ limit, after }, { identity, request, response }) {
       const start = after === undefined ? undefined : requireTopicName(after);
@@ -47,6 +49,10 @@ export function topicHandlers(
       const views = viewsFor(identity, service);
       if (after !== undefined) return views.unread(topic, progressAt(after));
       return views.unread(topic, since === undefined ? new Map() : decodeToken(since));
+    },
+    async countUnread({ topic, since }, { identity }) {
+      const read = (await resumeVector(service, since)) ?? new Map();
+      return countUnreadMessages(viewsFor(identity, service), topic, read, identity.subject);
     },
   };
 }

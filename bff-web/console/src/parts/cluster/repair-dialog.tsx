@@ -2,6 +2,7 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import { type RepairReport, repairMutation, repairSchema, type SetAsideReport } from '../../api/comparison.ts';
 import { type ApiError, apiErrorOf, ask } from '../../api/graphql.ts';
 import { count, printable } from '../../format.ts';
+import { closingOnlyBy } from '../closing-only-by.ts';
 import { Problem } from '../problem.tsx';
 
 interface RepairDialogProps {
@@ -15,7 +16,9 @@ interface RepairDialogProps {
 }
 
 /** Shows what a repair would do, asks for confirmation, and shows the result. */
-export function RepairDialog({ origin, keep, node, onClose }: RepairDialogProps) {
+export function RepairDialog({ onClose, ...chosen }: RepairDialogProps) {
+  // The plan that it shows is for these nodes, whatever the page compares by now.
+  const [{ origin, keep, node }] = useState(chosen);
   const dialog = useRef<HTMLDialogElement>(null);
   const [plan, setPlan] = useState<RepairReport | undefined>();
   const [report, setReport] = useState<RepairReport | undefined>();
@@ -34,7 +37,7 @@ export function RepairDialog({ origin, keep, node, onClose }: RepairDialogProps)
   // The button with the focus is removed or disabled when the repair ends.
   useEffect(() => {
     if (report !== undefined || problem !== undefined) close.current?.focus();
-  }, [report, problem]);
+  }, [report, problem, busy]);
   const confirm = (): void => {
     setBusy(true);
     repair(false)
@@ -42,9 +45,17 @@ export function RepairDialog({ origin, keep, node, onClose }: RepairDialogProps)
       .catch(fail)
       .finally(() => setBusy(false));
   };
+  const cancel = (): void => {
+    if (!busy) dialog.current?.close();
+  };
   const adopted = report?.origins.some(({ state }) => state === 'adopted') === true;
   return (
-    <dialog ref={dialog} aria-labelledby="repair-title" onClose={() => onClose(report !== undefined)}>
+    <dialog
+      ref={dialog}
+      aria-labelledby="repair-title"
+      {...closingOnlyBy(cancel)}
+      onClose={() => onClose(report !== undefined)}
+    >
       <h2 id="repair-title">Keep the history of {keep}?</h2>
       <p>
         {node} replaces its copy of this log by that of {keep}. Messages that only {node} has are moved to the folder{' '}
@@ -62,7 +73,7 @@ export function RepairDialog({ origin, keep, node, onClose }: RepairDialogProps)
         </div>
       )}
       <div class="actions">
-        <button ref={close} type="button" onClick={() => dialog.current?.close()}>
+        <button ref={close} type="button" disabled={busy} onClick={cancel}>
           {report === undefined ? 'Cancel' : 'Close'}
         </button>
         {report === undefined && (

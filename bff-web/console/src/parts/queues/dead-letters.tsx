@@ -77,8 +77,9 @@ export function DeadLetters({ group: { name: group, topics, deadLetters: total }
           title={`Redrive ${counted(total, 'dead letter')}?`}
           action="Redrive all"
           busy="Redriving…"
-          run={async () => {
-            redriven.current = await redriveAll(group, total);
+          canStop
+          run={async (stop) => {
+            redriven.current = await redriveAll(group, total, stop);
           }}
           onClose={(done) => {
             setAsking(false);
@@ -113,8 +114,11 @@ const columnsOf = (group: string): readonly Column<DeadLetter>[] => [
   { name: 'Failed', class: 'number', cell: ({ failedAt }) => dateAndTime(failedAt) },
 ];
 
-/** Returns what became of the dead letters. Jobs that fail again return to the list, so it ends after `total`. */
-async function redriveAll(group: string, total: number): Promise<string> {
+/**
+ * Returns what became of the dead letters. Jobs that fail again return to the list, so it ends after `total`.
+ * `stop` ends it after the request in progress.
+ */
+async function redriveAll(group: string, total: number, stop: AbortSignal): Promise<string> {
   const refused = new Map<string, string>();
   let redriven = 0;
   for (;;) {
@@ -122,9 +126,10 @@ async function redriveAll(group: string, total: number): Promise<string> {
     redriven += step.redriven;
     const news = step.refused.filter(({ id }) => !refused.has(id));
     for (const { id, detail } of news) refused.set(id, detail);
-    if (step.remaining > 0 && redriven < total && (step.redriven > 0 || news.length > 0)) continue;
+    const hasMore = step.remaining > 0 && redriven < total && (step.redriven > 0 || news.length > 0);
+    if (hasMore && !stop.aborted) continue;
     const [reason] = refused.values();
-    const done = `Redrove ${counted(redriven, 'dead letter')}.`;
+    const done = `${hasMore ? 'Stopped. ' : ''}Redrove ${counted(redriven, 'dead letter')}.`;
     return reason === undefined ? done : `${done} ${count(refused.size)} stayed: ${printable(reason)}`;
   }
 }

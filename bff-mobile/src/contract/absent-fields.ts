@@ -1,0 +1,34 @@
+import { z } from 'zod';
+
+/**
+ * Returns a request without the fields that are null although `schema` only lets them be absent. Serializers of Swift
+ * and Kotlin can write `"key": null` for a field that is not set. A null with a meaning of its own stays, such as
+ * `"maxDepth": null`, and so does one in JSON that the caller chooses freely, such as the body of a signal.
+ */
+export function withoutNullFields(schema: z.core.$ZodType, value: unknown): unknown {
+  if (typeof value !== 'object' || value === null) return value;
+  if (schema instanceof z.ZodOptional || schema instanceof z.ZodNullable || schema instanceof z.ZodDefault) {
+    return withoutNullFields(schema.unwrap(), value);
+  }
+  if (Array.isArray(value)) {
+    return schema instanceof z.ZodArray ? value.map((item) => withoutNullFields(schema.element, item)) : value;
+  }
+  if (!(schema instanceof z.ZodObject)) return value;
+  const result: Record<string, unknown> = { ...value };
+  for (const [name, field] of Object.entries<z.ZodType>(schema.shape)) {
+    if (!Object.hasOwn(result, name)) continue;
+    if (result[name] !== null) result[name] = withoutNullFields(field, result[name]);
+    else if (isOnlyOptional(field)) delete result[name];
+  }
+  return result;
+}
+
+/** The answer for each field. Finding it out takes two checks, and a long list can have many nulls. */
+const onlyOptional = new WeakMap<z.ZodType, boolean>();
+
+function isOnlyOptional(field: z.ZodType): boolean {
+  return onlyOptional.getOrInsertComputed(
+    field,
+    () => field.safeParse(undefined).success && !field.safeParse(null).success,
+  );
+}

@@ -1,0 +1,68 @@
+import { boundedList } from '@grapevine/shared/contracts/bounded-list.ts';
+import { limits } from '@grapevine/shared/contracts/limits.ts';
+import { messageCountSchema, requirePosition } from '@grapevine/shared/contracts/message-count.ts';
+import { operations } from '@grapevine/shared/contracts/operations.ts';
+import { topicNameSchema } from '@grapevine/shared/contracts/topic-name.ts';
+import { closeSignal } from '@grapevine/shared/http/close-signal.ts';
+import { z } from 'zod';
+import { clientTokenSchema, requiredConsistency, tokenParameter } from '../contract/consistency-header.ts';
+import { bodyErrors, readErrors } from '../contract/errors.ts';
+import { size } from '../contract/responses.ts';
+import { endpoint } from '../endpoint.ts';
+
+/** Counts that one request has under way: as many reads as an end user may run at a time. */
+const concurrentCounts = 2;
+
+const positionSchema = z.strictObject({
+  topic: topicNameSchema,
+  since: clientTokenSchema
+    .optional()
+    .describe('The consistency token up to which the user has read this topic. Default: nothing was read.'),
+});
+
+const unreadCountSchema = z.object({
+  topic: z.string(),
+  count: size.max(limits.unreadMessages),
+  exact: messageCountSchema.shape.exact,
+});
+
+export const unreadEndpoints = [
+  endpoint({
+    method: 'post',
+    path: '/unread',
+    id: 'countUnread',
+    tag: 'messages',
+    summary: 'Count the unread messages of many topics',
+    description: `For each topic, how many messages others have written since a token, up to ${limits.unreadMessages}. Edits, deleted and erased messages and the caller's own do not count. It changes nothing: it is a POST because the tokens would not fit into a URL. \`NOT_FOUND\` means that no node has release 0.4.0.`,
+    scope: operations.countUnread.scope,
+    parameters: [tokenParameter],
+    body: {
+      name: 'ReadPositions',
+      of: z.strictObject({ items: boundedList(positionSchema, 1, limits.unreadTopics) }),
+      documented: z.strictObject({ items: z.array(positionSchema).min(1).max(limits.unreadTopics) }),
+      example: { items: [{ topic: 'rooms/lobby' }] },
+    },
+    responses: [
+      {
+        status: 200,
+        description: 'One count for each item, in the same order; 0 for a topic that the caller may not read.',
+        schema: { name: 'UnreadCounts', of: z.object({ items: z.array(unreadCountSchema) }) },
+        headers: [],
+      },
+    ],
+    errors: [...new Set([...readErrors, ...bodyErrors]), 'INVALID_CURSOR', 'NOT_YET', 'NOT_FOUND'],
+    async handle({ request, caller, body }, { cluster }) {
+      const reader = { ...caller, signal: closeSignal(request.socket) };
+      const consistency = requiredConsistency(request);
+      for (const { since } of body.items) requirePosition({ since });
+      const items: z.output<typeof unreadCountSchema>[] = [];
+      for (let at = 0; at < body.items.length; at += concurrentCounts) {
+        const counts = body.items.slice(at, at + concurrentCounts).map(async ({ topic, since }) => {
+          return { topic, ...(await cluster.call(reader, 'countUnread', { topic, since, consistency })) };
+        });
+        items.push(...(await Promise.all(counts)));
+      }
+      return { body: { items } };
+    },
+  }),
+];

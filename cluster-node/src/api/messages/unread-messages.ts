@@ -1,0 +1,37 @@
+import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
+import { limits } from '@grapevine/shared/contracts/limits.ts';
+import type { MessageCount } from '@grapevine/shared/contracts/message-count.ts';
+import type { Views } from '../../storage/views/views.ts';
+
+/** The header that `useMessages` sets on an edit. */
+const editHeader = 'edit-of';
+/** Pages that one count reads: the work of ten reads, and far more than a room has edits between 99 new messages. */
+const maxPages = 10;
+
+/**
+ * Counts the messages that others have written in a topic after `since`. Versions of one key count once, and not at
+ * all if they are edits or the key has ended. `useUnread` of the client library has the same rule, and a test
+ * compares the two.
+ */
+export function countUnreadMessages(
+  views: Pick<Views, 'since'>,
+  topic: string,
+  since: Vector,
+  reader: string,
+): MessageCount {
+  const unread = new Set<string>();
+  let position = since;
+  for (let page = 0; page < maxPages; page++) {
+    const { items, vector, more } = views.since(position, new Set([topic]), limits.pageSize);
+    for (const { id, entry } of items) {
+      const name = entry.key === undefined ? `id ${id}` : `key ${entry.key}`;
+      const bodyLength = entry.body === undefined ? entry.bodyLength : entry.body.length;
+      if (entry.key !== undefined && bodyLength === 0) unread.delete(name);
+      else if (entry.author !== reader && entry.headers[editHeader] === undefined) unread.add(name);
+      if (unread.size > limits.unreadMessages) return { count: limits.unreadMessages, exact: false };
+    }
+    if (!more) return { count: unread.size, exact: true };
+    position = vector;
+  }
+  return { count: unread.size, exact: false };
+}
