@@ -1,3 +1,4 @@
+import type { Received } from '../declared-types.ts';
 import type { PublishOptions } from '../message.ts';
 import type { MessageFilter } from '../message-filter.ts';
 import type { Copies, Published } from '../publishing/publishing.ts';
@@ -35,6 +36,8 @@ export interface WorkOptions {
    * the function. Default: none.
    */
   readonly timeoutMs?: number;
+  /** For a client without `encryption` that only passes jobs on: it gets encrypted jobs as they are. Otherwise they fail. */
+  readonly keepSealed?: boolean;
 }
 
 /** All workers of a group together get at most `jobs` in any `perMs` milliseconds. Every attempt counts. */
@@ -109,8 +112,8 @@ const callForMs = 30_000;
 /** Nodes extend no lease beyond this time, in milliseconds. */
 const maxJobMs = 43_200_000;
 
-/** The work queue of a group. */
-export class Queue {
+/** The work queue of a group. Its types are those that `QueueTypes` declares for the group. */
+export class Queue<JobBody = unknown, JobResult = unknown, JobProgress = unknown> {
   readonly #parts: QueueParts;
   readonly #api: Api;
   readonly #group: string;
@@ -124,8 +127,8 @@ export class Queue {
   }
 
   /** Publishes a job that keeps its result. It needs only a scope to publish, and retries and throws like `publish`. */
-  async add<Result = unknown, Progress = unknown>(
-    body: unknown,
+  async add<Result extends JobResult = JobResult, Progress extends JobProgress = JobProgress>(
+    body: JobBody,
     { topic = this.#group, ...options }: AddOptions = {},
   ): Promise<JobHandle<Result, Progress>> {
     if ((options as PublishOptions).cron !== undefined) {
@@ -137,7 +140,9 @@ export class Queue {
   }
 
   /** Returns the job with the id of a message, without a request. */
-  job<Result = unknown, Progress = unknown>(id: string): JobHandle<Result, Progress> {
+  job<Result extends JobResult = JobResult, Progress extends JobProgress = JobProgress>(
+    id: string,
+  ): JobHandle<Result, Progress> {
     return new JobHandle(this.#parts, this.#group, id, false);
   }
 
@@ -177,11 +182,14 @@ export class Queue {
   async deadLetters(
     part: { readonly limit?: number; readonly after?: string | undefined } = {},
   ): Promise<DeadLetterPage> {
-    return deadLetterPageFrom((await this.#call('ListDeadLetters', part)) as DeadLetterPageData);
+    const page = deadLetterPageFrom((await this.#call('ListDeadLetters', part)) as DeadLetterPageData);
+    return this.#api.sealing?.openDeadLetters(this.#group, page) ?? page;
   }
 
   /** Publishes one dead letter once more, and returns the new job. Throws `NOT_FOUND` if it was redriven or discarded before. */
-  async redrive<Result = unknown, Progress = unknown>(letterId: string): Promise<JobHandle<Result, Progress>> {
+  async redrive<Result extends JobResult = JobResult, Progress extends JobProgress = JobProgress>(
+    letterId: string,
+  ): Promise<JobHandle<Result, Progress>> {
     const { id } = (await this.#call('RedriveDeadLetter', { id: letterId })) as { readonly id: string };
     return this.job(id);
   }
@@ -213,14 +221,18 @@ export class Queue {
    * up. A job may take hours, and is never delivered again once it is settled, but can be repeated if this process dies. Returns after
    * `signal` or `close()`; throws `GrapevineError` for errors that retries cannot solve, such as `FORBIDDEN`.
    */
-  async work<Body = unknown>(handle: (job: Job<Body>) => unknown, options: WorkOptions = {}): Promise<void> {
-    warnOfUnknown(options, 'concurrency', 'signal', 'onLeaseLost', 'onError', 'timeoutMs');
+  async work<Body extends Received<JobBody> = Received<JobBody>>(
+    handle: (job: Job<Body, JobProgress>) => JobResult | PromiseLike<JobResult>,
+    options: WorkOptions = {},
+  ): Promise<void> {
+    warnOfUnknown(options, 'concurrency', 'signal', 'onLeaseLost', 'onError', 'timeoutMs', 'keepSealed');
     const {
       concurrency = 1,
       signal,
       onLeaseLost = ({ message }) => console.warn(message),
       onError,
       timeoutMs,
+      keepSealed,
     } = options;
     // Otherwise, every job would fail until it is a dead letter.
     if (typeof handle !== 'function') {
@@ -232,7 +244,7 @@ export class Queue {
     if (timeoutMs !== undefined && !(timeoutMs >= 1 && timeoutMs <= maxJobMs)) {
       throw new RangeError(`Expected a timeoutMs from 1 to ${maxJobMs} (12 hours), found ${timeoutMs}.`);
     }
-    const handlers = { handle: handle as (job: Job) => unknown, onLeaseLost, onError, timeoutMs };
+    const handlers = { handle: handle as (job: Job) => unknown, onLeaseLost, onError, timeoutMs, keepSealed };
     await new Worker(this.#api, this.#group, handlers, concurrency, endedBy(this.#closed, signal)).run();
   }
 
