@@ -94,6 +94,7 @@ test('a message can be published only to topics that the caller may write', asyn
     (path) => `/queues/{group}/${path}`,
   );
   const known = [
+    '/unread',
     '/topics/{topic}/messages',
     '/outbox',
     '/topics/{topic}/signals',
@@ -103,9 +104,11 @@ test('a message can be published only to topics that the caller may write', asyn
   ];
   assert.deepEqual(writes, known, 'add new ones here');
   const headers = mobile.identity(outsider);
-  const check = (pattern) => mobile.call(urlOf(writes[3], { pattern }), post({ body: '1' }, headers));
+  const unread = await mobile.call(writes[0], post({ items: [{ topic: secret.topic }] }, headers));
+  assert.equal((await unread.json()).items[0].count, 0);
+  const check = (pattern) => mobile.call(urlOf(writes[4], { pattern }), post({ body: '1' }, headers));
   assert.deepEqual([(await check(secret.topic)).status, (await check('team-b/none')).status], [404, 404]);
-  const publish = (topic) => mobile.call(urlOf(writes[0], { topic }), post({ body: 'x' }, headers));
+  const publish = (topic) => mobile.call(urlOf(writes[1], { topic }), post({ body: 'x' }, headers));
   assert.equal((await publish('team-b/lobby')).status, 201);
   const refused = await publish(secret.topic);
   assert.deepEqual([refused.status, (await refused.json()).code], [403, 'FORBIDDEN']);

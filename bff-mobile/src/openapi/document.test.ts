@@ -68,13 +68,13 @@ test('all references have a target', () => {
   }
 });
 
-test('objects have names, and null is a type, as code generators for Swift and Kotlin need it', () => {
+test('objects have names, and there are no alternatives, as code generators for Swift and Kotlin need it', () => {
   const { schemas } = openApiDocument().components;
   const unnamed = [];
   for (const [name, schema] of Object.entries(schemas)) {
     JSON.stringify(schema, (field, part) => {
       if (part !== schema && part?.type === 'object' && part.properties !== undefined) unnamed.push(`${name}.${field}`);
-      assert.notEqual(part?.type, 'null', name);
+      assert.ok(field !== 'anyOf' && field !== 'oneOf', `${name} has alternatives`);
       return part;
     });
   }

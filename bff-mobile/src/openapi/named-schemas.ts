@@ -5,7 +5,7 @@ type Json = Readonly<Record<string, unknown>>;
 
 /**
  * The names of the objects inside other schemas, with their places. `Delta.items` is the field `items` of `Delta`, or
- * each item of that list; a number chooses an alternative. Without a name, generators make a type for each place.
+ * each item of that list. Without a name, generators make a type for each place.
  */
 const placesByName: Readonly<Record<string, readonly string[]>> = {
   Message: ['MessagePage.items', 'StatePage.items', 'Delta.items'],
@@ -14,9 +14,8 @@ const placesByName: Readonly<Record<string, readonly string[]>> = {
   UnreadCount: ['UnreadCounts.items'],
   Head: ['Proof.head', 'Proof.erasure.head', 'Heads.items'],
   OutboxItem: ['Outbox.items'],
-  AcceptedItem: ['OutboxResults.results.0'],
-  RefusedItem: ['OutboxResults.results.1'],
-  ItemError: ['RefusedItem.error'],
+  OutboxResult: ['OutboxResults.results'],
+  ItemError: ['OutboxResult.error'],
   Signal: ['Signals.items'],
   PresenceMember: ['Presence.members'],
   SchemaInfo: ['SchemaList.items'],
@@ -55,13 +54,12 @@ export function withNamedParts(schemas: ReadonlyMap<string, Json>): Json {
   }
 
   function withReferences(schema: Json, place: string): Json {
-    const { properties, items, anyOf } = schema as { properties?: Record<string, Json>; items?: Json; anyOf?: Json[] };
+    const { properties, items } = schema as { properties?: Record<string, Json>; items?: Json };
     const fields = Object.entries(properties ?? {}).map(([field, one]) => [field, partAt(`${place}.${field}`, one)]);
     return {
       ...schema,
       ...(properties && { properties: Object.fromEntries(fields) }),
       ...(items && { items: partAt(place, items) }),
-      ...(anyOf && { anyOf: anyOf.map((one, i) => partAt(`${place}.${i}`, one)) }),
     };
   }
 

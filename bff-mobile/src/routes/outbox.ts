@@ -42,32 +42,36 @@ const atomicParameter: Parameter = {
   description: 'With `true`, no item is stored if one is refused. The others get its error too.',
 };
 
-/** Result of one item of an outbox: the stored message, or the error. */
-const outboxResultSchema = z.union([
-  z.object({
-    idempotencyKey: z.string(),
-    id: hashSchema,
-    origin: originSchema,
-    seq: size,
-    heldBy: z.int().min(1),
-    /** True if an earlier request had already stored the message. */
-    duplicate: z.boolean(),
-    idMayChange,
-  }),
-  z.object({
+/** The stored message of an item. */
+const acceptedSchema = z.object({
+  id: hashSchema,
+  origin: originSchema,
+  seq: size,
+  heldBy: z.int().min(1),
+  /** True if an earlier request had already stored the message. */
+  duplicate: z.boolean(),
+  idMayChange,
+});
+
+const itemErrorSchema = z.object({
+  code: z.string(),
+  title: z.string(),
+  detail: z.string(),
+  /** Whether a retry can succeed. If not, the item must be changed or dropped. */
+  retryable: z.boolean(),
+  /** Seconds to wait before a retry. */
+  retryAfter: z.int().optional(),
+});
+
+/** It is no union, because openapi-generator would make a Kotlin class that requires the fields of both sides. */
+const outboxResultSchema = z
+  .object({
     /** Absent if the item has no valid key. */
     idempotencyKey: z.string().optional(),
-    error: z.object({
-      code: z.string(),
-      title: z.string(),
-      detail: z.string(),
-      /** Whether a retry can succeed. If not, the item must be changed or dropped. */
-      retryable: z.boolean(),
-      /** Seconds to wait before a retry. */
-      retryAfter: z.int().optional(),
-    }),
-  }),
-]);
+    ...acceptedSchema.partial().shape,
+    error: itemErrorSchema.optional(),
+  })
+  .describe('Has either `error`, or all other fields.');
 
 /** One result for each item, in the same order. */
 export const outboxSchema = z.object({

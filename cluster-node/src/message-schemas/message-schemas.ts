@@ -67,8 +67,8 @@ export class MessageSchemas {
    * would take `{"title":"Paint"}` as `text/plain` for a string, although the schema demands an object.
    */
   withStoredType(message: Draft): Draft {
-    const isMislabelled = this.#appliedTo(message) !== undefined && !isJsonType(message.contentType);
-    return isMislabelled ? { ...message, contentType: 'application/json' } : message;
+    if (this.#appliedTo(message) === undefined || isJsonType(message.contentType) || isSealed(message)) return message;
+    return { ...message, contentType: 'application/json' };
   }
 
   /** Throws `SCHEMA_MISMATCH` if the body does not match this schema. Call it when nothing is `loading`. */
@@ -162,6 +162,11 @@ function requireCompatible(compiler: Compiler, current: JsonSchema | undefined, 
   const { place, reason } = problem;
   const detail = `${place === '' ? 'The body' : place} ${reason}, although the current schema accepts it.`;
   throw new GrapevineError('SCHEMA_INCOMPATIBLE', detail, { extensions: { place, reason } });
+}
+
+/** An encrypted body is a JSON string, and readers recognise it by its content type (docs/encryption.md). */
+function isSealed({ body, contentType }: Draft): boolean {
+  return contentType === 'application/vnd.grapevine.sealed' && body.startsWith('"');
 }
 
 /** `1234` and `true` are both JSON and base64, and the header makes readers decode the latter. */

@@ -133,7 +133,7 @@ test('an open dialog keeps its action when a colleague has done the same, and st
 test('a redrive of all letters can be stopped, and says how far it got', async (t) => {
   await operator.queue('parcels').define({});
   const headers = { 'grapevine-dead-group': 'parcels', 'grapevine-dead-topic': 'parcels' };
-  await operator.publishAll(Array.from({ length: 250 }, (_, i) => ({ topic: 'parcels.dead', body: `${i}`, headers })));
+  await Promise.all(Array.from({ length: 250 }, (_, i) => operator.publish('parcels.dead', `${i}`, { headers })));
   await untilDead('parcels', 250);
   const screen = await open(t);
   const { page } = screen;

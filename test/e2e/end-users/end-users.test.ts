@@ -230,10 +230,12 @@ for (const name of namesOf(uses.publishes)) {
   test(`${name}: what has passed a schema reaches readers as JSON, whatever its content type`, async () => {
     const topic = newRoom();
     const token = await tokenOf('ada');
-    const schema = { type: ['object', 'number'] };
+    const schema = { type: ['object', 'number', 'string'] };
     assert.equal(await call('REST setSchema', cluster.tokens.operator, { pattern: topic, schema }), 'ok');
     await stored(topic);
-    for (const contentType of [undefined, 'text/html', 'application/ld+json'])
+    const sealed = 'application/vnd.grapevine.sealed';
+    assert.equal(await call(name, token, { topic, contentType: sealed, body: '"gv1:"' }), 'ok');
+    for (const contentType of [undefined, sealed, 'application/ld+json'])
       assert.equal(await call(name, token, { topic, contentType, body: '{"title":"Paint"}' }), 'ok');
     const asBytes = { topic, body: '1234', headers: { 'content-transfer-encoding': 'base64' } };
     assert.equal(await call(name, token, asBytes), 'SCHEMA_MISMATCH');
@@ -243,6 +245,7 @@ for (const name of namesOf(uses.publishes)) {
       'Paint application/json',
       'Paint application/json',
       'Paint application/ld+json',
+      `undefined ${sealed}`,
     ]);
   });
 
