@@ -5,7 +5,6 @@ import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { requirePublishable } from '@grapevine/shared/log/entry.ts';
 import { hlcFromHex, hlcToHex } from '@grapevine/shared/log/hlc.ts';
 import type { Admission } from './admission.ts';
-import type { MessageSchemas } from './message-schemas/message-schemas.ts';
 import type { EntryDraft } from './replication/core/entry-draft.ts';
 import type { PublishOrder, ReplicaEffect, ReplicaEvent } from './replication/core/events.ts';
 import type { Views } from './storage/views/views.ts';
@@ -55,7 +54,12 @@ export interface PublisherParts {
   readonly views: Views;
   readonly maxBodyBytes: number;
   /** Absent if there are no schemas. */
-  readonly schemas?: Pick<MessageSchemas, 'requireMatch' | 'withStoredType'>;
+  readonly schemas?: {
+    /** Throws if the message does not match the schema of its topic. */
+    requireMatch(message: Draft): void;
+    /** Returns the message with the content type under which it is stored. */
+    withStoredType(message: Draft): Draft;
+  };
   /** Passes an event to the replica. */
   readonly step: (event: ReplicaEvent) => void;
   /** Calls `run` after `delayMs`, unless the returned function is called before. */

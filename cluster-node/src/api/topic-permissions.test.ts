@@ -25,6 +25,7 @@ const reads = () => ({
   '/v1/topics/:topic': [''],
   '/v1/topics/:topic/messages': ['', '?direction=backward'],
   '/v1/topics/:topic/count': [''],
+  '/v1/topics/:topic/unread': [''],
   '/v1/topics/:topic/state': ['', '?key=apollo'],
   '/v1/sync': [
     '',
