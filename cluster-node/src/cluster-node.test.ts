@@ -452,4 +452,25 @@ describe("an end user's erasure", () => {
       await until('the versions are gone', () => nodes.every((one) => `${bodiesAt(one)}` === `${left}`));
     });
   }
+
+  it("differs from a moderator's erasure of all versions, which reaches those of every author", async (context) => {
+    const network = new MemoryNetwork();
+    const addresses = [1, 2].map((port): Address => ({ host: '127.0.0.1', port }));
+    const nodes = await Promise.all(addresses.map((address) => startNode(network, address, [])));
+    const [near, far] = nodes;
+    const eraser = new VersionEraser(near.node, near.store.log.erasedVersions, log);
+    eraser.start();
+    context.after(() => eraser.stop());
+    await far.publish(version('another key', '~ada~other'));
+    await far.node.publish('service', publishRequestSchema.parse(version('of a service')));
+    await far.publish(version('earlier'));
+    const sinceMs = Date.now();
+    await until('the clock moves on', () => Date.now() > sinceMs);
+    const { results } = await near.publish(version('erased'));
+    const moderator = { identity: { subject: 'mod', scopes: ['messages:erase'] }, response: {} };
+    await eraseHandler(near.node).erase({ ids: [results[0].id], allVersions: true, acks: 1, timeoutMs: 0 }, moderator);
+
+    near.node.useSeeds([addresses[1]]);
+    await until('the versions are gone', () => nodes.every((one) => `${bodiesAt(one)}` === 'another key'));
+  });
 });

@@ -106,7 +106,7 @@ test('no subscription sends messages of a topic that the caller may not read', a
   const names = Object.keys(schema.getSubscriptionType().getFields());
   const known = ['clusterChanged', 'messageAdded', 'messageErased', 'messageSeen', ...Object.keys(live.subscription)];
   // Who sees a job is tested with real queues, in test/e2e/end-users.
-  known.push('jobUpdates');
+  known.push('jobUpdates', 'oldestMessage');
   assert.deepEqual(new Set(names), new Set(known), 'add new ones here');
   const follow = async (query, who) => {
     const headers = { 'content-type': 'application/json', accept: 'text/event-stream', ...web.identity(who) };
@@ -128,6 +128,19 @@ test('no subscription sends messages of a topic that the caller may not read', a
   await web.graph(`mutation { eraseMessage(id: "${id}") { consistencyToken } }`, {}, insider);
   for (const stream of closed) assert.ok(!stream.text().includes(id), stream.text());
   for (const stream of [...closed, open]) await stream.end();
+});
+
+test('the oldest message of a topic is reported only to callers that may read it', async () => {
+  const query = `subscription { oldestMessage(topic: "${secret.topic}") { id } }`;
+  for (const [who, id] of [
+    [insider, `"${secretId}"`],
+    [outsider, null],
+  ]) {
+    const headers = { 'content-type': 'application/json', accept: 'text/event-stream', ...web.identity(who) };
+    const stream = collect(await web.request({ method: 'POST', headers, body: JSON.stringify({ query }) }));
+    await until(() => stream.text().includes(`{"id":${id}}`));
+    await stream.end();
+  }
 });
 
 test('patterns, lists and filters select only among the topics that the caller may read', async () => {

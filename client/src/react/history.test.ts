@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { History } from './history.ts';
 
-const stored = (id, ms = id) => ({ id, createdAt: new Date(ms) });
+const stored = (id, ms = id) => ({ id, headers: {}, createdAt: new Date(ms) });
 const page = (ids, startCursor) => ({ messages: ids.map((id) => stored(id)), hasPreviousPage: true, startCursor });
 const idsOf = ({ versions }) => versions.map(({ id }) => id);
 

@@ -1,6 +1,6 @@
 import type { Message, Page, PageOptions } from '../connect.ts';
-import { ErasedIds } from './erased-ids.ts';
 import { type ListedMessage, listOf, nameOf } from './message-list.ts';
+import { RecentIds } from './recent-ids.ts';
 
 /**
  * Each time so many versions have arrived, all but so many listed messages are dropped. A tab that stays open therefore
@@ -17,7 +17,8 @@ type Place = Pick<PageOptions, 'before' | 'filter'>;
 /** The newest part of a topic, with the versions of its messages. Live messages extend one end, pages the other. */
 export class History<Body> {
   #versions: Message<Body>[] = [];
-  readonly #erased = new ErasedIds();
+  /** Erasures have a subscription of their own, so one can arrive before its message. */
+  readonly #erased = new RecentIds();
   /** The names of the messages of which versions were dropped. */
   #thinned = new Set<string>();
   #older: Place | undefined;

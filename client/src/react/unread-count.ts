@@ -1,7 +1,9 @@
-import type { Grapevine } from '../connect.ts';
-import { ErasedIds } from './erased-ids.ts';
+import type { Erasure, Grapevine, Message } from '../connect.ts';
+import { merged } from '../reading/merged.ts';
+import { pause, pauseMs } from '../transport/retry.ts';
+import { endedBy } from '../transport/when-aborted.ts';
 import { isEdit, nameOf } from './message-list.ts';
-import type { Follow } from './store.ts';
+import { RecentIds } from './recent-ids.ts';
 
 /** A badge has room for two digits, and each counted message has to be downloaded. */
 const maxCount = 99;
@@ -23,61 +25,114 @@ export interface UnreadCount {
   readonly exact: boolean;
 }
 
-/** Counts the messages of a subscription, because the count of a node includes edits, ended keys and the reader's own messages. */
-export function followUnread(
+/** Counts the messages of a subscription, because the count of a node includes edits, ended keys and own messages. */
+export async function followUnread(
   client: Grapevine,
   topic: string,
-  { since = beginning, reader }: UnreadOptions,
-): Follow<UnreadCount> {
-  return async (show, signal) => {
-    /** By the name of each unread message, the id of its first version. */
-    const unread = new Map<string, string>();
-    const erased = new ErasedIds();
-    const erasures = client.erasures(topic, { signal });
-    let position = since;
-    let shown = 0;
-    let resume = (): void => undefined;
+  options: UnreadOptions,
+  show: (count: UnreadCount) => void,
+  signal: AbortSignal,
+): Promise<void> {
+  for (let isOutdated = true; isOutdated && !signal.aborted; ) {
+    const run = endedBy(signal);
+    isOutdated = await new Counter(client, topic, options, show, run.signal).follow().finally(() => run.abort());
+    if (isOutdated) await pause(pauseMs(0, undefined), signal);
+  }
+}
 
-    function report(): void {
-      if (unread.size === shown) return;
-      shown = unread.size;
-      show({ count: Math.min(shown, maxCount), exact: shown <= maxCount });
-    }
+/** Counts from the reader's position on, until a message is gone that the count of others depends on. */
+class Counter {
+  readonly #client: Grapevine;
+  readonly #topic: string;
+  readonly #reader: string | undefined;
+  readonly #show: (count: UnreadCount) => void;
+  readonly #signal: AbortSignal;
+  /** By the name of each unread message, its first version. */
+  readonly #unread = new Map<string, Pick<Message, 'id' | 'createdAt'>>();
+  readonly #erased = new RecentIds();
+  /** Messages that keep another one from being counted: the end of its key, or an earlier version. */
+  readonly #hiding = new RecentIds();
+  #position: string;
+  #shown = -1;
+  #resume = (): void => undefined;
 
-    /** Returns false if the subscription has ended before the limit. */
-    async function countUpToLimit(): Promise<boolean> {
-      for await (const message of client.subscribe(topic, { since: position, signal })) {
-        position = message.consistencyToken;
-        const name = nameOf(message);
-        const isNew = !isEdit(message) && !unread.has(name) && !erased.has(message.id);
-        if (message.endsKey) unread.delete(name);
-        else if (isNew && message.author !== reader) unread.set(name, message.id);
-        report();
-        if (unread.size > maxCount) return true;
+  constructor(
+    client: Grapevine,
+    topic: string,
+    { since = beginning, reader }: UnreadOptions,
+    show: (count: UnreadCount) => void,
+    signal: AbortSignal,
+  ) {
+    this.#client = client;
+    this.#topic = topic;
+    this.#position = since;
+    this.#reader = reader;
+    this.#show = show;
+    this.#signal = signal;
+  }
+
+  /** Returns true if the count has to start again, and false when the client is closed. */
+  async follow(): Promise<boolean> {
+    const signal = this.#signal;
+    const erasures = this.#client.erasures(this.#topic, { signal });
+    await erasures.ready;
+    this.#report();
+    const expirations = this.#client.expirations(this.#topic, () => this.#unread.values(), { signal });
+    const followGone = async (): Promise<boolean> => {
+      for await (const gone of merged<Erasure | readonly string[]>([erasures, expirations])) {
+        const ids = 'id' in gone ? [gone.id] : gone;
+        if (ids.some((id) => this.#hiding.has(id))) return true;
+        this.#remove(ids);
       }
       return false;
-    }
+    };
+    return Promise.race([this.#followMessages(), followGone()]);
+  }
 
-    /** Has no subscription at the limit, and continues when an erasure has lowered the count. */
-    async function followMessages(): Promise<void> {
-      await erasures.ready;
-      while (await countUpToLimit()) {
-        await new Promise<void>((resolve) => {
-          resume = resolve;
-          if (unread.size <= maxCount) resolve();
-        });
-      }
+  /** Has no subscription at the limit, and continues when the count is lower again. */
+  async #followMessages(): Promise<false> {
+    while (await this.#countUpToLimit()) {
+      await new Promise<void>((resolve) => {
+        this.#resume = resolve;
+        if (this.#unread.size <= maxCount) resolve();
+      });
     }
+    return false;
+  }
 
-    async function followErasures(): Promise<void> {
-      for await (const { id } of erasures) {
-        erased.add(id);
-        for (const [name, firstId] of unread) if (firstId === id) unread.delete(name);
-        report();
-        if (unread.size <= maxCount) resume();
-      }
+  /** Returns false if the subscription has ended before the limit. */
+  async #countUpToLimit(): Promise<boolean> {
+    for await (const message of this.#client.subscribe(this.#topic, { since: this.#position, signal: this.#signal })) {
+      this.#position = message.consistencyToken;
+      if (!this.#erased.has(message.id)) this.#add(message);
+      if (this.#unread.size > maxCount) return true;
     }
+    return false;
+  }
 
-    await Promise.all([followMessages(), followErasures()]);
-  };
+  #add(message: Message): void {
+    const { id, createdAt, endsKey, author } = message;
+    const name = nameOf(message);
+    const first = this.#unread.get(name);
+    if (endsKey) {
+      if (this.#unread.delete(name)) this.#hiding.add(id);
+    } else if (!isEdit(message) && author !== this.#reader) {
+      if (first === undefined) this.#unread.set(name, { id, createdAt });
+      else this.#hiding.add(first.id);
+    }
+    this.#report();
+  }
+
+  #remove(ids: readonly string[]): void {
+    for (const id of ids) this.#erased.add(id);
+    for (const [name, { id }] of this.#unread) if (this.#erased.has(id)) this.#unread.delete(name);
+    this.#report();
+    if (this.#unread.size <= maxCount) this.#resume();
+  }
+
+  #report(): void {
+    const { size } = this.#unread;
+    if (size !== this.#shown) this.#show({ count: Math.min(size, maxCount), exact: size <= maxCount });
+    this.#shown = size;
+  }
 }

@@ -15,7 +15,7 @@ export function useUnread(
   const client = useGrapevine();
   const { value = { count: 0, exact: true }, error } = useStore<UnreadCount>(
     topic === undefined ? undefined : ['unread', topic, since, reader],
-    following((show, signal) => followUnread(client, requireTopic(topic), { since, reader })(show, signal)),
+    following((show, signal) => followUnread(client, requireTopic(topic), { since, reader }, show, signal)),
   );
   return { ...value, error };
 }

@@ -7,6 +7,8 @@ import { decodeToken, encodeToken } from '@grapevine/shared/contracts/consistenc
 import { simulateTime } from '@grapevine/test/fixtures/simulated-time.ts';
 import { connect } from '../connect.ts';
 import { MessageWindow } from '../react/message-window.ts';
+import { Store } from '../react/store.ts';
+import { Stores } from '../react/stores.ts';
 
 const [kept, lost] = ['a'.repeat(32), 'b'.repeat(32)];
 const present = encodeToken(new Map([[kept, 1]]));
@@ -170,12 +172,18 @@ test('a state is followed without the check at a server that does not know it', 
   const { server, client, reported, pass } = start(context);
   const ended = assert.rejects((await client.state('carts')).changes().next(), { code: 'OPERATION_NOT_ALLOWED' });
   await pass(1);
+  const followers = () => server.subscribers.filter(({ query }) => query.includes('messageAdded'));
+  server.subscribers
+    .find(({ query }) => query.includes('oldestMessage'))
+    .send('error', [failure('OPERATION_NOT_ALLOWED')]);
   for (const code of ['GRAPHQL_VALIDATION_FAILED', 'UNAVAILABLE', 'OPERATION_NOT_ALLOWED', 'OPERATION_NOT_ALLOWED']) {
-    server.subscribers.at(-1).send('error', [failure(code)]);
+    followers()
+      .at(-1)
+      .send('error', [failure(code)]);
     await pass(1);
   }
   assert.deepEqual(
-    server.subscribers.map(({ query }) => query.includes('failIfExpired')),
+    followers().map(({ query }) => query.includes('failIfExpired')),
     [true, false, true, false],
   );
   assert.deepEqual(reported, ['UNAVAILABLE', 'online']);
@@ -184,16 +192,18 @@ test('a state is followed without the check at a server that does not know it', 
 
 test('the window of a hook drops its messages and reads again when erasures have expired', async (context) => {
   const { server, client, pass } = start(context);
-  const views = [];
-  void new MessageWindow({ client, topic: 'chat', pageSize: 9 }, (view) => views.push(view), context.signal).follow();
+  const selection = { topic: 'chat', pageSize: 9 };
+  const store = new Store((host) => new MessageWindow(new Stores(client), selection, host));
   await pass(1);
-  const [messages, erasures] = server.subscribers;
+  const [messages, erasures] = ['messageAdded', 'messageErased'].map((field) =>
+    server.subscribers.find(({ query }) => query.includes(field)),
+  );
   const message = { id: '1', body: 'erased meanwhile', createdAt: new Date().toISOString() };
   messages.send('next', { data: { event: { message, consistencyToken: present } } });
   await pass(1);
-  assert.equal(views.at(-1).messages.length, 1);
+  assert.equal(store.live.value.messages.length, 1);
   erasures.send('error', [failure('HISTORY_EXPIRED')]);
   await pass(2);
-  assert.deepEqual([views.at(-1).messages, views.at(-1).error], [[], undefined]);
+  assert.deepEqual([store.live.value.messages, store.live.error], [[], undefined]);
   assert.equal(server.subscribers.filter(({ query }) => query.includes('failIfExpired')).length, 4);
 });

@@ -34,7 +34,7 @@ const uses = {
   cancelsJobs: { GraphQL: 'cancelJob', REST: 'cancelJob', gRPC: 'Queues/CancelJob' },
   needsRead: {
     GraphQL: `inclusionProof message messageCount messages node topic topics
-      messageAdded messageErased presenceChanged signals`,
+      messageAdded messageErased oldestMessage presenceChanged signals`,
     REST: 'listTopics listMessages readState countMessages getMessage getProof sync waitForSignals readPresence',
     gRPC: 'Messages/Get Messages/List Messages/Count Messages/Subscribe Presence/WatchSignals Presence/WatchMembers',
   },

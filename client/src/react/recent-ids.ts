@@ -1,8 +1,8 @@
 /** More erasures than this do not overtake a message, or the request for a page. */
 const maxIds = 10_000;
 
-/** The ids of the messages that were erased last. Erasures have a subscription of their own, so one can arrive before its message. */
-export class ErasedIds {
+/** The ids that were added last, such as those of erased messages. */
+export class RecentIds {
   readonly #ids = new Set<string>();
 
   add(id: string): void {
