@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import process from 'node:process';
 import { after, before, test } from 'node:test';
+import type { Grapevine } from '@grapevine/client/connect.ts';
 import { encryption } from '@grapevine/client/encryption/encryption.ts';
 import { memoryStorage } from '@grapevine/client/publishing/memory-storage.fixture.ts';
 import {
@@ -28,8 +29,8 @@ import { playScenario } from './scenario.ts';
 const resources = new AsyncDisposableStack();
 after(() => resources.disposeAsync());
 let cluster: HooksCluster;
-let ada;
-let bob;
+let ada: Grapevine;
+let bob: Grapevine;
 
 before(async () => {
   resources.use(installWindow());
@@ -236,7 +237,6 @@ test('components share one read and one set of subscriptions, which end with the
   const client = await clientOf('ada', undefined, options);
   await bob.publish('boards/shared', 'one', { key: 'k' });
   let topic = 'boards/shared';
-  // biome-ignore lint/correctness/useHookAtTopLevel: the number of calls does not change.
   using page = mount({ client }, () => numbers(0, 150).map(() => useTopicState(topic).state));
   await shows(subscriptions, ['messageAdded', 'messageErased', 'oldestMessage']);
   await until(() => page.now[0]?.size === 1);
@@ -366,7 +366,7 @@ test('a provider that gets another client shows nothing of the first, not even i
 test('hooks recover after sign-in, read again with new permissions, and forget a user who has left', async () => {
   const topic = 'private/joined';
   await bob.publish(topic, 'earlier', { key: 'k' });
-  let token;
+  let token = '';
   const client = cluster.connect({ token: () => token });
   const outbox = client.outbox({ storage: memoryStorage(), onRefused() {} });
   using page = mount({ client, outbox }, () => ({
