@@ -6,6 +6,8 @@ import { codeOf, TestNode, vouched } from '@grapevine/test/fixtures/node-http.ts
 
 const secret = { topic: 'team-a/plans', body: 'launch at dawn', key: 'apollo' };
 const outsider = vouched(['messages:read:team-b/*', 'messages:write:team-b/*', 'cluster:read'], 'eve');
+/** Not the author, whose own messages are never unread. */
+const colleague = vouched(['messages:read'], 'bob');
 
 let node: TestNode;
 let id: string;
@@ -52,7 +54,7 @@ test('no read returns a topic or message that the caller may not read', async ()
   for (const [route, queries] of Object.entries(reads())) {
     const path = route.replace(':topic', encodeURIComponent(secret.topic)).replace(':id', id);
     for (const query of queries) {
-      const known = await node.get(path + query);
+      const known = await node.get(path + query, colleague);
       assert.ok(isAbout(known), `${path}${query}: ${known.text}`);
       const answer = await node.get(path + query, outsider);
       assert.ok(!isAbout(answer), `${path}${query}: ${answer.text}`);
