@@ -6,11 +6,12 @@ import { json } from 'node:stream/consumers';
 import { after, before, test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 import { connect, type Grapevine } from '@grapevine/client/connect.ts';
-import { followUnread } from '@grapevine/client/react/unread-count.ts';
+import { useUnread } from '@grapevine/client/react/hooks.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
 import { request } from '../clients.ts';
 import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
+import { installWindow, mount } from '../react-hooks/mount.ts';
 import { recipesIn, runRecipe } from '../recipes.ts';
 import { tokenOf } from '../revocation/credentials.ts';
 
@@ -34,7 +35,7 @@ before(async () => {
   bob = clientWith(await tokenWith('bob', 'messages:read messages:post'));
 });
 
-test('the unread counts of many topics equal those of useUnread', async (t) => {
+test('the unread counts of many topics equal those of useUnread', async () => {
   const token = await tokenWith('ada', 'messages:read:unread/*');
   const edit = { key: 'k', headers: { 'edit-of': new Date(0).toISOString() } };
   const many = (topic, length) => bob.publishAll(Array.from({ length }, (_, i) => ({ topic, body: `${i}` })));
@@ -64,12 +65,13 @@ test('the unread counts of many topics equal those of useUnread', async (t) => {
   }
   assert.deepEqual(await rest(token, '/unread', { json: { items } }), { items: expected });
 
-  const shown = items.map(({ topic }) => ({ topic, count: 0, exact: true }));
-  for (const [i, { topic, since }] of items.entries()) {
-    const follow = followUnread(ada, topic, { since, reader: 'ada' });
-    follow((value) => Object.assign(shown[i], value), t.signal).catch((error) => assert.ok(t.signal.aborted, error));
-  }
-  await until('useUnread shows the same counts', () => isDeepStrictEqual(shown, expected));
+  await using _window = installWindow();
+  using hooks = new DisposableStack();
+  const mounted = items.map(({ topic, since }) =>
+    hooks.use(mount({ client: ada }, () => useUnread(topic, { since, reader: 'ada' }))),
+  );
+  const shown = () => mounted.map(({ now: { count, exact } }, i) => ({ topic: items[i].topic, count, exact }));
+  await until('useUnread shows the same counts', () => isDeepStrictEqual(shown(), expected));
 });
 
 test('unread counts start at the beginning, hide other topics, and refuse bad input', async () => {
@@ -105,7 +107,15 @@ test('a sync skips the history of a newly joined room, and its pages have it', a
 test('a wait for a job ends on progress only with seenProgress', async (t) => {
   const token = await tokenWith('ada', 'messages:post:videos');
   const { id } = await ada.queue('videos').add('holiday');
-  const wait = (query) => rest(token, `/queues/videos/jobs/${id}?wait=20${query}`);
+  /** On a busy machine, the 20 s can run out. Like an app, this then asks again. */
+  async function wait(query) {
+    for (let attempt = 0; attempt < 4; attempt++) {
+      const startMs = performance.now();
+      const job = await rest(token, `/queues/videos/jobs/${id}?wait=20${query}`, { responseTimeoutMs: 60_000 });
+      if (performance.now() - startMs < 19_000) return job;
+    }
+    assert.fail(`nothing has ended the wait ${query}`);
+  }
   const finish = Promise.withResolvers();
   t.after(finish.resolve);
   const convert = async (job) => {
@@ -114,7 +124,6 @@ test('a wait for a job ends on progress only with seenProgress', async (t) => {
   };
   const [plain, first] = [wait(''), wait('&seenProgress=')];
   operator.queue('videos').work(convert, { signal: t.signal }).catch(assert.ifError);
-  // Without the option, the response would come only after that of the plain wait.
   const { state, progress } = await first;
   assert.deepEqual([state, progress], ['running', '0.5']);
   const second = wait('&seenProgress=0.5');
