@@ -5,7 +5,7 @@
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomInt } from 'node:crypto';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
@@ -13,7 +13,6 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { decodeJwt } from 'jose';
 import { signToken } from '../../cli/src/tokens/sign-token.ts';
-import { readTokenKey } from '../../cli/src/tokens/token-keys.ts';
 import { systemClock } from '../../shared/src/ports/clock.ts';
 import { systemRandom } from '../../shared/src/ports/random.ts';
 import type { KeeperRequest, KeeperResponse, Started, StartRequest, TokenOptions } from './keeper-messages.ts';
@@ -101,7 +100,9 @@ async function token({ subject = 'test', scope, ttlSeconds = 3_600, claims }: To
   const operator = decodeJwt<{ iss: string; aud: string; scope: string }>(operatorToken);
   const scopes = [scope ?? operator.scope];
   const all = { subject, scopes, ttlSeconds, issuer: operator.iss, audience: operator.aud, others: claims };
-  return signToken(all, 'EdDSA', await readTokenKey(join(dataDir, 'secrets'), 'EdDSA'), systemClock, systemRandom);
+  // `readTokenKey` needs a newer Node.
+  const key = JSON.parse(readFileSync(join(dataDir, 'secrets/token-key.json'), 'utf8'));
+  return signToken(all, 'EdDSA', { kid: key.kid, key }, systemClock, systemRandom);
 }
 
 /** Nothing is kept, so a graceful shutdown would only take time. */

@@ -140,4 +140,17 @@ await invoices.work(async () => {});
 await invoices.work((job: Job<string>) => job.body);
 // wrong
 await invoices.work((job) => job.progress('half').then(() => 'paid'));
+
+const room = useMessages(isNewest ? \`rooms/\${text}\` : undefined);
+typeOf(room.messages[0]?.body).is<string | undefined>(true);
+await room.send('Hello');
+// wrong
+await room.send(4);
+const orders = useTopicState('orders');
+typeOf(orders.state?.get('k')?.body).is<Order | undefined>(true);
+// wrong
+await orders.set('k', { boxes: 4 });
+const invoice = useJob('invoices', text).status;
+if (invoice?.state === 'done') typeOf(invoice.result).is<string>(true);
+typeOf(invoice?.progress).is<number | undefined>(true);
 `;
