@@ -31,7 +31,7 @@ export interface TestServer extends AsyncDisposable {
   readonly dataDir: string;
   /** Signs a token. Throws after `stop`. */
   token(options?: TokenOptions): Promise<string>;
-  /** Ends the server and removes its data, as `await using` does. The same happens when this process ends in any way. */
+  /** Ends the server and removes its data, as `await using` and any end of this process do. */
   stop(): Promise<void>;
 }
 

@@ -19,7 +19,7 @@ export interface Encryption {
   readonly sealing: object;
 }
 
-/** Encrypts (seals) what the client sends, and decrypts (opens) what it receives. What needs neither is returned as it is. */
+/** Encrypts (seals) what the client sends, and decrypts (opens) what it receives. Other topics pass unchanged. */
 export interface Sealing {
   /** Calls that are made in one turn of the event loop end together, and all calls end in their order. */
   seal(draft: Draft): Promise<Draft>;
@@ -40,7 +40,7 @@ export interface JobSealer {
   settlement(settlement: Settlement): Promise<Settlement>;
 }
 
-/** Throws `TypeError` if the option is something else, such as the options for `encryption`: the client would send plain text. */
+/** Throws `TypeError` for another value, such as `{ topics, keys }`, with which the client would send plain text. */
 export function sealingOf({ encryption }: { readonly encryption?: Encryption | undefined }): Sealing | undefined {
   if (encryption && !encryption.sealing) throw new TypeError('Expected what encryption() returns as encryption.');
   return encryption?.sealing as Sealing | undefined;

@@ -36,7 +36,7 @@ export interface WorkOptions {
    * the function. Default: none.
    */
   readonly timeoutMs?: number;
-  /** For a client without `encryption` that only passes jobs on: it gets encrypted jobs as they are. Otherwise they fail. */
+  /** Lets a client without `encryption` get encrypted jobs as they are, to pass them on. Otherwise they fail. */
   readonly keepSealed?: boolean;
 }
 
