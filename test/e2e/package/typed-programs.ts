@@ -86,6 +86,15 @@ await client.publish(\`rooms/\${text}\`, 'Hello');
 await client.publish('rooms/index', ['lobby']);
 await client.publish('rooms/polls/1', { votes: 1 });
 await client.publish('avatars', new Blob([]));
+const board = useTopicState(text ? 'orders' : undefined, { initial: (await client.state('orders')).snapshot() });
+typeOf(board.state?.get('k')?.body).is<Order | undefined>(true);
+typeOf(useMessages('rooms/a', { initial: await client.messages('rooms/a') }).messages[0]?.body).is<string | undefined>(true);
+typeOf(useJob('invoices', text).status?.progress).is<number | undefined>(true);
+await board.set('k', { crates: 4 });
+// wrong
+await board.set('k', { crates: '4' });
+// wrong
+await useMessages('rooms/a').send(4);
 // wrong
 await client.publish('orders', { crates: '4' });
 // wrong

@@ -66,8 +66,10 @@ test('the unread counts of many topics equal those of useUnread', async (t) => {
 
   const shown = items.map(({ topic }) => ({ topic, count: 0, exact: true }));
   for (const [i, { topic, since }] of items.entries()) {
-    const follow = followUnread(ada, topic, { since, reader: 'ada' });
-    follow((value) => Object.assign(shown[i], value), t.signal).catch((error) => assert.ok(t.signal.aborted, error));
+    const show = (value) => Object.assign(shown[i], value);
+    followUnread(ada, topic, { since, reader: 'ada' }, show, t.signal).catch((error) =>
+      assert.ok(t.signal.aborted, error),
+    );
   }
   await until('useUnread shows the same counts', () => isDeepStrictEqual(shown, expected));
 });

@@ -1,11 +1,15 @@
 /** The hooks, mounted in React, against a real cluster. */
 import assert from 'node:assert/strict';
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import process from 'node:process';
 import { after, before, test } from 'node:test';
+import { pathToFileURL } from 'node:url';
 import type { Grapevine } from '@grapevine/client/connect.ts';
 import { encryption } from '@grapevine/client/encryption/encryption.ts';
 import { memoryStorage } from '@grapevine/client/publishing/memory-storage.fixture.ts';
 import {
+  GrapevineProvider,
   useConnection,
   useGrapevine,
   useJob,
@@ -17,10 +21,13 @@ import {
   useUser,
 } from '@grapevine/client/react/hooks.ts';
 import { createElement } from 'react';
-import { hydrateRoot } from 'react-dom/client';
+import { createRoot, hydrateRoot } from 'react-dom/client';
 import { renderToString } from 'react-dom/server';
+import ts from 'typescript';
+import { codeBlocks } from '../../fixtures/code-blocks.ts';
 import { lastingPort } from '../../fixtures/lasting-port.ts';
 import { Relay } from '../../fixtures/relay.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
 import { type HooksCluster, startHooksCluster } from './hooks-cluster.ts';
 import { installWindow, mount, pageOf } from './mount.ts';
@@ -348,6 +355,38 @@ test('a server renders initial data without a connection, and the page continues
   using _root = { [Symbol.dispose]: () => root.unmount() };
   await shows(() => container.textContent, 'bytes:7:true,new:undefined:true bytes,new false true');
   assert.deepEqual([errors, requests.filter((body) => /"(first":100|last":50)/.test(body))], [[], []]);
+});
+
+test('the examples of the manual work as they are printed', async () => {
+  await using folder = await temporaryFolder();
+  const token = await cluster.token('ada', sharing);
+  // The examples share their imports. Node has no IndexedDB for the outbox.
+  const [room, ...board] = codeBlocks('docs/react.md', 'tsx').map((code) => code.replace(/^import .*\n/gm, ''));
+  const source = `import { connect as open } from '${import.meta.resolve('@grapevine/client/connect.ts')}';
+    import { GrapevineProvider, useMessages, useTopicState } from '${import.meta.resolve('@grapevine/client/react/hooks.ts')}';
+    import React from '${import.meta.resolve('react')}';
+    export const clients = [];
+    const connect = (options) => clients[clients.push(open(options)) - 1];
+    const [GATEWAY, TOKEN] = ${JSON.stringify([cluster.gateway, token])};
+    ${room.replace('grapevine.outbox()', 'undefined')} ${board.join('')}`;
+  const file = join(folder.path, 'examples.mjs');
+  await writeFile(file, ts.transpile(source, { jsx: 'react', target: 'esnext', module: 'esnext' }));
+  const { App, Page, clients } = await import(pathToFileURL(file).href);
+  await cluster.operator.publish('cards', { title: 'Lights', column: 'open' }, { key: 'lights' });
+  const cards = await Page();
+  const container = window.document.createElement('div');
+  const root = createRoot(container);
+  using _root = { [Symbol.dispose]: () => root.unmount() ?? clients.map((client) => client.close()) };
+  root.render([
+    createElement(App, { key: 1 }),
+    createElement(GrapevineProvider, { key: 2, client: clients[0] }, cards),
+  ]);
+  const click = (text) => [...container.querySelectorAll('button')].find((one) => one.textContent === text).click();
+  await shows(() => container.textContent, 'GreetLights: openDoneRemove');
+  for (const text of ['Greet', 'Done']) click(text);
+  await shows(() => container.textContent, 'ada: HelloGreetLights: doneDoneRemove');
+  click('Remove');
+  await shows(async () => (await bob.state('cards')).messages.size, 0);
 });
 
 test('a provider that gets another client shows nothing of the first, not even initial data', async () => {
