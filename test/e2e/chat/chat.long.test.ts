@@ -174,7 +174,7 @@ test('scrolling up loads older messages, with their edits in place', async () =>
   await moderator.entry('First').getByText('edited').waitFor();
 
   await moderator.page.reload();
-  await moderator.lists(notes.slice(-29));
+  await moderator.lists(notes.slice(-30));
   await moderator.until(async () => {
     await moderator.page.getByRole('log').evaluate((log) => log.scrollTo(0, -log.scrollHeight));
     return moderator.page.getByText('the beginning of the room').isVisible();
