@@ -3,7 +3,7 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import type { KeeperRequest, KeeperResponse } from './keeper-messages.ts';
 
-const program = new URL(import.meta.url.endsWith('.ts') ? 'keeper-main.ts' : 'keeper-main.js', import.meta.url);
+const program = new URL(import.meta.url.endsWith('.ts') ? './keeper-main.ts' : './keeper-main.js', import.meta.url);
 
 /** Settings of another cluster, and the loaders and coverage of a test runner. Only the cache for Node is shared. */
 const foreignVariables = /^(GRAPEVINE_(?!CACHE_DIR$)|NODE_OPTIONS$|NODE_TEST_|NOTIFY_SOCKET$)/;
