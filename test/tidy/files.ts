@@ -32,6 +32,8 @@ export function checkDeadFiles(tree: SourceTree): string[] {
 function isStarted(path: string, tree: SourceTree): boolean {
   const name = path.split('/').at(-1) ?? path;
   if (/^main\.tsx?$/.test(name)) return true;
+  // Next.js finds these by their names.
+  if (/^docs\/examples\/board\/app\/(.*\/)?(page|layout|route)\.tsx?$/.test(path)) return true;
   if (tree.get('bin/package/program-entries.ts')?.text.includes(`'${path.replace(/\.ts$/, '')}'`)) return true;
   return [...tree.values()].some((other) => {
     const imports = other.imports.filter(({ specifier }) => specifier.endsWith(`/${name}`)).length;
