@@ -7,7 +7,9 @@ import { RecentIds } from './recent-ids.ts';
  * has up to twice as many, which React still renders quickly, and a page that was just loaded stays for a while.
  */
 const keptMessages = 500;
-/** Replaced versions that are kept, because one is shown again if a later one is erased. Above this, most are dropped. */
+/**
+ * Replaced versions that are kept, because one is shown again if a later one is erased. Above this, most are dropped.
+ */
 const maxReplaced = 1_000;
 /** Versions of all kinds that are kept. Only a topic that mostly has ended keys or edits of old messages reaches it. */
 const maxVersions = 10_000;

@@ -2,7 +2,10 @@
 
 import type { GrapevineError, Message, UnsentMessage } from '../connect.ts';
 
-/** The header by which a stored message is recognised as one that was shown while it waited. It repeats the idempotency key, which readers do not get. */
+/**
+ * The header by which a stored message is recognised as one that was shown while it waited. It repeats the idempotency
+ * key, which readers do not get.
+ */
 export const writeHeader = 'write-id';
 /**
  * The header of an edit, with the time of the first version in ISO 8601. It only tells readers that this version is in an older page. Authors
@@ -42,7 +45,10 @@ export interface ListSource<Body> {
   readonly unsent: readonly UnsentMessage<Body>[];
 }
 
-/** The messages in the order in which they were written. Those that have not changed are the objects of `previous`, so that React can skip them. */
+/**
+ * The messages in the order in which they were written. Those that have not changed are the objects of `previous`, so
+ * that React can skip them.
+ */
 export function listOf<Body>(
   { versions, fromMs, unsent }: ListSource<Body>,
   previous: readonly ListedMessage<Body>[],

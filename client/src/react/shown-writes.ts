@@ -7,7 +7,9 @@ import type { WaitingWrites, WriteChange } from './waiting-writes.ts';
 
 /** Milliseconds after which a stored write that its subscription has not delivered is suspected to be replaced. */
 const lateMs = 1_000;
-/** Further milliseconds for which it is shown at most, so that it does not vanish until the subscription delivers it. */
+/**
+ * Further milliseconds for which it is shown at most, so that it does not vanish until the subscription delivers it.
+ */
 const arrivalMs = 9_000;
 
 export interface WriteSource<Body> {

@@ -33,7 +33,10 @@ export interface LiveState<Body = unknown> {
 
 const unread: StateValue<never> = { state: undefined, refused: [] };
 
-/** The newest message of each key of a topic, live, with this client's waiting writes. Without a topic, it reads nothing. */
+/**
+ * The newest message of each key of a topic, live, with this client's waiting writes. Without a topic, it reads
+ * nothing.
+ */
 export function useTopicState<Body = unknown, Name extends string = string>(
   topic: Name | undefined,
   { initial }: TopicStateOptions<BodyOf<Name, Body>> = {},

@@ -6,7 +6,9 @@ import { type WaitingMessage, writeHeader } from './message-list.ts';
 
 /** A user does not look through more, and each can be as large as a picture. */
 const maxRefused = 100;
-/** Time between two looks into an outbox that has messages, in milliseconds. It does not report what other tabs send. */
+/**
+ * Time between two looks into an outbox that has messages, in milliseconds. It does not report what other tabs send.
+ */
 const recheckMs = 5_000;
 
 export type WriteOptions = Pick<PublishOptions, 'headers' | 'contentType'>;

@@ -1,4 +1,6 @@
-/** A seeded mix of writes, erasures, expiry, outages and new permissions, after which a page is compared with a new one. */
+/**
+ * A seeded mix of writes, erasures, expiry, outages and new permissions, after which a page is compared with a new one.
+ */
 import assert from 'node:assert/strict';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Grapevine, GrapevineError } from '@grapevine/client/connect.ts';
@@ -107,6 +109,7 @@ class Scenario {
       race: () => call(Promise.all([page, other].map(({ now }, i) => now.board.set(card, `${text}/${i}`)))),
       end: () => call(board.remove(card)),
       erase: () => this.#erase(topic, place),
+      eraseEnd: () => this.#endAndErase(topic, card),
       expire: () => this.#cluster.flood(topic, keptBytes),
       cut: () => this.#cut(),
       reconnect: () => this.#reconnect(),
@@ -126,6 +129,16 @@ class Scenario {
     const { messages } = await operator.messages(topic, { last: 4 });
     const message = messages[Math.floor(place * messages.length)];
     if (message !== undefined) await operator.erase(message.id);
+  }
+
+  /** Brings a key back. A follower of the state has not kept the message that ended it. */
+  async #endAndErase(topic: string, card: string): Promise<void> {
+    const { operator } = this.#cluster;
+    const key = `${card}${this.steps.length}`;
+    await operator.publish(topic, 'comes back', { key });
+    const { id } = await operator.publish(topic, '', { key });
+    await delay(this.#random.below(60));
+    await operator.erase(id);
   }
 
   async #cut(): Promise<void> {

@@ -111,7 +111,10 @@ function mayEraseAny(views: Views, identity: Identity, id: string): boolean {
   return topic === undefined ? access.isUnlimited && views.locate(id) !== undefined : access.allows(topic);
 }
 
-/** An erased message has no author any more. Erasing it again changes nothing, and has to succeed for a caller that retries. */
+/**
+ * An erased message has no author any more. Erasing it again changes nothing, and has to succeed for a caller that
+ * retries.
+ */
 function mayEraseOwn(views: Views, identity: Identity, id: string): boolean {
   const topic = views.topicOfMessage(id);
   if (topic === undefined || !mayPost(identity, topic)) return false;
