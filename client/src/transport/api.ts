@@ -263,6 +263,7 @@ export class Api {
     const error = errorIn?.(response, mayRenew);
     if (error?.retryable !== true) this.connection.works(this);
     if (error !== undefined) throw error;
+    this.credentials.accepted();
     return response;
   }
 }

@@ -105,6 +105,25 @@ test('watchToken reports other permissions, a sign-in and another user, but no p
   assert.equal(await changesAfter(jwt('bob')), 0);
 });
 
+test('a listener that reads again causes no loop while every new token is refused', async (t) => {
+  const { gateway, clientWith, pass } = startGateway(t);
+  let [issued, isBanned] = [0, true];
+  const token = () => {
+    const next = jwt('ada', { uti: ++issued });
+    if (isBanned && issued < 50) gateway.expired.add(next);
+    return next;
+  };
+  const client = clientWith({ token });
+  let changes = 0;
+  const read = () => client.messages('room').catch(() => undefined);
+  client.watchToken(() => void (++changes && read()));
+  for (let i = 0; i < 2; i++) await Promise.all([read(), pass(1)]);
+  assert.ok(issued <= 6, `${issued} tokens`);
+  [isBanned, changes] = [false, 0];
+  await Promise.all([read(), pass(1)]);
+  assert.equal(changes, 1);
+});
+
 test('without a storage, an outbox is empty and says why it takes nothing', async (t) => {
   const outbox = startGateway(t)
     .clientWith({ token: jwt('ada') })

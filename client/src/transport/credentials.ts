@@ -18,8 +18,9 @@ export class Credentials {
   #token: string | undefined;
   #issuer: unknown;
   #subject: string | undefined;
-  /** Stands for what the client may do: empty after a refusal, and undefined before the first token. */
+  /** Stands for what the client may do: empty once its user has left, and undefined before the first token. */
   #grant: string | undefined;
+  #isRefused = false;
   /** A session's tag says nothing about its permissions, so its owner calls `setGrant`. */
   readonly #isSession: boolean;
   /** The call of the application's function that has not returned. There is never a second one. */
@@ -46,12 +47,22 @@ export class Credentials {
   setGrant(grant: string): void {
     const before = this.#grant ?? grant;
     this.#grant = grant;
-    if (grant !== before) for (const listener of [...this.#listeners]) listener();
+    if (grant !== before && !(grant && this.#isRefused)) this.#report();
   }
 
-  /** Records that a call has failed for its credentials. The listeners are told when there are new ones. */
+  /**
+   * Records that a call has failed for its credentials. Until `accepted`, new tokens are not reported: a listener's
+   * read would be refused too, and fetch the next one.
+   */
   refused(): void {
-    this.#grant = '';
+    this.#isRefused = true;
+  }
+
+  /** Records that the token works, or that the application has asked for it. */
+  accepted(): void {
+    if (!this.#isRefused) return;
+    this.#isRefused = false;
+    this.#report();
   }
 
   /** Whether there can be another token than the current one. */
@@ -77,13 +88,19 @@ export class Credentials {
   /** Gets a token that is issued after this call. The current one stays in use until then, and if this throws, as `token` does. */
   async renew(): Promise<string> {
     await this.#loading?.catch(() => undefined);
-    return this.#next();
+    const token = await this.#next();
+    this.accepted();
+    return token;
   }
 
   /** Tries to replace a token that lacks a permission, and returns whether there is another one. If not, it is still good for other calls. */
   async replace(forbidden: string): Promise<boolean> {
     if (this.#token === forbidden) await this.#next().catch(() => undefined);
     return this.#token !== forbidden;
+  }
+
+  #report(): void {
+    for (const listener of [...this.#listeners]) listener();
   }
 
   #next(): Promise<string> {

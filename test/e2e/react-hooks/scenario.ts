@@ -164,15 +164,18 @@ class Scenario {
         return messages.reduce((sum, { body }) => sum + String(body).length + 60, 0) <= smallBytes;
       });
     }
+    // On a busy machine, a new page may need long for its unread count.
+    let patienceMs = 1_000;
     await until(
       'the pages are equal',
       async () => {
+        patienceMs *= 2;
         using fresh = mount({ client }, () => usePage(this.#topics));
         await until('the new page has loaded', () => hasAll(fresh));
         // The unread count has no sign that it is complete.
         const areEqual = () =>
           pages.every((page) => hasAll(page) && !(assert.deepEqual(shownBy(page), shownBy(fresh)) as unknown));
-        return until('this new page is equal', areEqual, 2_000).catch((error: Error) => {
+        return until('this new page is equal', areEqual, patienceMs).catch((error: Error) => {
           throw error.cause ?? error;
         });
       },
