@@ -44,7 +44,8 @@ export class WebMetrics {
     this.#lookUps.inc({ outcome });
   }
 
-  showSockets(count: () => { readonly sockets: number; readonly subscriptions: number }): void {
+  showSockets(count: () => Readonly<Record<'sockets' | 'subscriptions' | 'links', number>>): void {
+    this.#show('grapevine_web_links', 'Open connections from gateways that carry WebSockets.', () => count().links);
     this.#show('grapevine_web_sockets', 'Open WebSockets.', () => count().sockets);
     this.#show(
       'grapevine_web_socket_subscriptions',

@@ -120,6 +120,32 @@ test('rejects connections without an identity from the gateway, and on other pat
   assert.equal(await statusOf(`${web.url.replace('http', 'ws')}/console`, web.identity()), 404);
 });
 
+test("only a gateway can open a link, and each socket on it needs its caller's identity", async (t) => {
+  const address = `${web.url}/gateway/link`;
+  assert.equal(await statusOf(address, {}), 401);
+  assert.equal(await statusOf(address, web.identity({ subject: 'gateway' })), 403);
+  const link = new WebSocket(address, { headers: web.identity({ subject: 'gateway', scopes: [] }) });
+  t.after(() => link.terminate());
+  await once(link, 'open');
+  const protocol = { 'sec-websocket-protocol': 'other, graphql-transport-ws' };
+  const requests = [
+    ['open', 1, '/web/graphql', protocol],
+    ['open', 2, '/console', { ...protocol, ...web.identity() }],
+    ['open', 3, '/web/graphql', { ...protocol, ...web.identity() }],
+    ['open', 4, '/web/graphql', web.identity()],
+  ];
+  link.send(JSON.stringify(requests));
+  assert.deepEqual(JSON.parse(String(await once(link, 'message').then(([data]) => data))), [
+    ['refuse', 1],
+    ['refuse', 2],
+    ['accept', 3, 'graphql-transport-ws'],
+    ['accept', 4, ''],
+    ['close', 4, 4406, 'Subprotocol not acceptable'],
+  ]);
+  link.send('[["unknown"]]');
+  await once(link, 'close');
+});
+
 test('data that violates the protocol closes the connection and does no harm', async () => {
   const unfit = ['nonsense', '{}', '{"type":"subscribe"}', '{"type":"subscribe","id":"1","payload":{"query":5}}', '[]'];
   for (const text of unfit) {

@@ -61,9 +61,9 @@ export class WebSockets {
   }
 
   /** Counts what is open. */
-  count(): { readonly sockets: number; readonly subscriptions: number } {
+  count(): Readonly<Record<'sockets' | 'subscriptions' | 'links', number>> {
     const subscriptions = this.#sessions.values().reduce((sum, { openOperations }) => sum + openOperations, 0);
-    return { sockets: this.#sessions.size, subscriptions };
+    return { sockets: this.#sessions.size, subscriptions, links: this.#links.size };
   }
 
   /** Closes all connections and refuses new ones. Clients reconnect elsewhere and continue with their last tokens. */

@@ -1,5 +1,6 @@
 /** Tests common GraphQL clients with a real cluster through the gateway. */
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import process from 'node:process';
 import { after, before, describe, test } from 'node:test';
 import { z } from 'zod';
@@ -7,6 +8,7 @@ import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
 import { MobileClient } from '../clients.ts';
 import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
+import { scrape } from '../metrics.ts';
 import { apolloClient } from './apollo-client.ts';
 import { apolloClient3 } from './apollo-client-3.ts';
 import { graphqlSse } from './graphql-sse.ts';
@@ -167,3 +169,14 @@ for (const [name, setup] of Object.entries(setups)) {
     });
   });
 }
+
+test('the WebSockets of clients reach bff-web over a link', async (t) => {
+  const protocols = ['graphql-transport-ws', `bearer.${cluster.tokens.web}`];
+  // The gateway learns from a health check that the BFF takes links.
+  await until('there is a link', async () => {
+    const socket = new WebSocket(`${cluster.gateway.replace('http', 'ws')}/web/graphql`, protocols);
+    t.after(() => socket.close());
+    await once(socket, 'open');
+    return /^grapevine_web_links\S* 1$/m.test((await scrape(cluster)).get('bff-web') ?? '');
+  });
+});
