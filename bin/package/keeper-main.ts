@@ -25,10 +25,10 @@ interface ReadyEvent {
 
 const program = fileURLToPath(new URL('../../bin/grapevine.js', import.meta.url));
 /**
- * A cluster's other ports are within 1,000 of its base port. So all stay between 10,080, which `fetch` blocks, and
+ * A cluster's other ports are within 1,000 of its base port. So all stay between 24,000 and
  * 32,768, from where Linux takes the ports of outgoing connections.
  */
-const basePorts = [11_100, 31_700] as const;
+const basePorts = [25_000, 31_700] as const;
 /** With 100 clusters on the machine, about one attempt in ten finds a port taken. */
 const maxAttempts = 20;
 /** Characters of the cluster's last errors that are kept, to say why it did not start. */
