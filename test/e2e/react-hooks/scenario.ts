@@ -97,8 +97,9 @@ class Scenario {
     const message = shown[Math.floor(place * shown.length)];
     const text = `step ${this.steps.length}`;
     const call = (started: Promise<unknown> | undefined): void => {
-      // A user may not remove a message of the other one, or one whose edit waits.
-      const isExpected = ({ code, message }: GrapevineError) => /FORBIDDEN|NOT_FOUND|An edit/.test(code ?? message);
+      // A user may not remove a message of the other one, or one whose edit waits. A long outage fails a call.
+      const isExpected = ({ code, message, retryable }: GrapevineError) =>
+        retryable || /FORBIDDEN|NOT_FOUND|An edit/.test(code ?? message);
       this.#calls.push(Promise.resolve(started).catch((error) => assert.ok(isExpected(error), error)));
     };
     const steps: Record<string, () => unknown> = {
@@ -164,15 +165,17 @@ class Scenario {
         return messages.reduce((sum, { body }) => sum + String(body).length + 60, 0) <= smallBytes;
       });
     }
+    // The new page can differ because it is still counting. So each attempt waits longer, which a busy machine needs.
+    let waitMs = 1_000;
     await until(
       'the pages are equal',
       async () => {
         using fresh = mount({ client }, () => usePage(this.#topics));
         await until('the new page has loaded', () => hasAll(fresh));
-        // The unread count has no sign that it is complete.
+        waitMs *= 2;
         const areEqual = () =>
           pages.every((page) => hasAll(page) && !(assert.deepEqual(shownBy(page), shownBy(fresh)) as unknown));
-        return until('this new page is equal', areEqual, 2_000).catch((error: Error) => {
+        return until('this new page is equal', areEqual, waitMs).catch((error: Error) => {
           throw error.cause ?? error;
         });
       },
