@@ -1,4 +1,4 @@
-import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import type { Clock } from '../ports/clock.ts';
 
 /**
  * Messages that a client may send in a burst, and per second on average. The gateway counts a WebSocket as one request, so its messages are
