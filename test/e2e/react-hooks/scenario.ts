@@ -165,27 +165,17 @@ class Scenario {
         return messages.reduce((sum, { body }) => sum + String(body).length + 60, 0) <= smallBytes;
       });
     }
-<<<<<<< HEAD
-    // On a busy machine, a new page may need long for its unread count.
-    let patienceMs = 1_000;
-=======
     // The new page can differ because it is still counting. So each attempt waits longer, which a busy machine needs.
     let waitMs = 1_000;
->>>>>>> hooks
     await until(
       'the pages are equal',
       async () => {
-        patienceMs *= 2;
         using fresh = mount({ client }, () => usePage(this.#topics));
         await until('the new page has loaded', () => hasAll(fresh));
         waitMs *= 2;
         const areEqual = () =>
           pages.every((page) => hasAll(page) && !(assert.deepEqual(shownBy(page), shownBy(fresh)) as unknown));
-<<<<<<< HEAD
-        return until('this new page is equal', areEqual, patienceMs).catch((error: Error) => {
-=======
         return until('this new page is equal', areEqual, waitMs).catch((error: Error) => {
->>>>>>> hooks
           throw error.cause ?? error;
         });
       },
