@@ -60,7 +60,7 @@ function contender(name: string, appender: Appender): Contender {
 }
 
 /** Appends `count` messages, 64 at a time. */
-export async function appendAll(appender: Appender, count: number): Promise<void> {
+async function appendAll(appender: Appender, count: number): Promise<void> {
   let left = count;
   const publisher = async (): Promise<void> => {
     while (left-- > 0) await appender.append(body);

@@ -3,7 +3,7 @@ import { rival } from './rivals.ts';
 interface Closable {
   close(): Promise<void>;
 }
-export interface Connection {
+interface Connection {
   readonly connection: { readonly path: string; readonly maxRetriesPerRequest: null };
 }
 /** The parts of the library that the benchmarks use. */
@@ -13,13 +13,12 @@ interface BullModule {
     options: Connection,
   ) => Closable & {
     add(name: string, data: object, opts: object): Promise<unknown>;
-    addBulk(jobs: readonly { readonly name: string; readonly data: object; readonly opts: object }[]): Promise<unknown>;
   };
   readonly Worker: new (
     name: string,
     work: () => Promise<void>,
     options: Connection & { readonly concurrency: number },
-  ) => Closable & { on(event: 'completed' | 'error', listener: (error: unknown) => void): void };
+  ) => Closable;
 }
 
 export function bullmq(): BullModule {

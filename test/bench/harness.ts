@@ -78,6 +78,8 @@ export interface Report {
   readonly better: 'lower' | 'higher';
   readonly rounds: number;
   readonly isDetail: boolean;
+  /** Whether it is from fewer and shorter rounds. */
+  readonly isQuick: boolean;
   readonly contenders: readonly Measured[];
 }
 
@@ -113,6 +115,7 @@ export async function measure(
         better,
         rounds,
         isDetail,
+        isQuick: quick,
         contenders: contenders.map((contender, i) =>
           compared(contender, own[i] ?? [], i === 0 ? undefined : own[0], better, targets),
         ),

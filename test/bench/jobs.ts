@@ -1,93 +1,61 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { releasedCheckout } from '../fixtures/released-checkout.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
 import type { Benchmark, Contender, Figure } from './harness.ts';
 import { bullSystem } from './jobs/bull-system.ts';
 import { grapevineSystem } from './jobs/grapevine-system.ts';
-import { type JobSystem, lonePublishes, processJobs, publishOnly } from './jobs/loads.ts';
+import { type JobSystem, loneJobs, processJobs } from './jobs/loads.ts';
+import { rabbitSystem } from './jobs/rabbit-system.ts';
 import { installRivals } from './rivals.ts';
 
-const bull = 'BullMQ, appendfsync always';
-const release = 'release 0.2.0';
-/** Durations of one measurement and of the warm-up for it, in milliseconds. */
-const complete = { runMs: 4_000, warmUpMs: 10_000 };
-const short = { runMs: 1_000, warmUpMs: 2_000 };
+const queue = 'jobs';
+const rabbit = 'RabbitMQ, quorum queue on three nodes';
+/** Durations of one measurement and of the warm-up for each number of callers, in milliseconds. */
+const complete = { runMs: 3_000, warmUpMs: 8_000 };
+const short = { runMs: 1_500, warmUpMs: 4_000 };
+const callerCounts = [20, 100];
 
-/** One product: as it starts by default, and with one copy of the data. */
-interface Systems {
-  readonly usual: JobSystem;
-  readonly single: JobSystem;
-}
+const products: Readonly<Record<string, (folder: string) => Promise<JobSystem>>> = {
+  grapevine: (folder) => grapevineSystem(folder, queue),
+  [rabbit]: (folder) => rabbitSystem(folder, queue),
+  'BullMQ, appendfsync always': (folder) => bullSystem(folder, queue),
+  'release 0.3.0': (folder) => grapevineSystem(folder, queue, releasedCheckout('0.3.0')),
+};
 
-interface Part {
-  /** In the order of the results of `run`. */
-  readonly figures: readonly Figure[];
-  readonly run: (systems: Systems, ms: number) => Promise<readonly number[]>;
-}
-
-const parts: readonly Part[] = [
-  {
-    figures: rateFigures('20 publishers, concurrency 20', 'job', { against: bull, must: 0.3, aim: 1 }),
-    run: ({ usual }, ms) => processJobs(usual, 20, ms),
-  },
-  {
-    figures: rateFigures('100 publishers, concurrency 100', 'job', { against: bull, must: 0.6, aim: 2 }),
-    run: ({ usual }, ms) => processJobs(usual, 100, ms),
-  },
-  {
-    figures: rateFigures('--single, 100 publishers, concurrency 100', 'job', { against: bull, must: 1, aim: 3 }),
-    run: ({ single }, ms) => processJobs(single, 100, ms),
-  },
-  {
-    figures: rateFigures('publish, 20 callers', 'message', { against: release, must: 4, aim: 10 }),
-    run: ({ usual }, ms) => publishOnly(usual, 20, ms),
-  },
-  {
-    // The margin is for noise: a lone call must not become slower.
-    figures: [
-      { what: 'latency of a lone publish', unit: 'ms', better: 'lower', targets: [{ against: release, must: 0.9 }] },
-    ],
-    run: ({ usual }, ms) => lonePublishes(usual, ms),
-  },
-];
-
-/** Jobs and publishes as users make them: each with a call of its own to the client library, with default settings apart from rate limits. */
+/** Jobs as users make them: each with a call of its own to the library, with default settings but no rate limits. */
 export const jobs: Benchmark = {
   name: 'jobs',
   title: 'client library, gateway and default cluster',
-  figures: parts.flatMap(({ figures }) => figures),
+  figures: [
+    ...callerCounts.flatMap(rateFigures),
+    { what: 'a lone job: latency of its publish', unit: 'ms', better: 'lower', targets: [] },
+    { what: 'a lone job: time until it starts', unit: 'ms', better: 'lower', targets: [] },
+    { what: 'a lone job: CPU time of servers and client', unit: 'ms', better: 'lower', targets: [] },
+  ],
   rounds: 5,
   prepare: async (quick) => {
     installRivals((line) => console.error(line));
     const { runMs, warmUpMs } = quick ? short : complete;
     await using resources = new AsyncDisposableStack();
-    const folder = mkdtempSync(join(tmpdir(), 'grapevine-bench-jobs-'));
-    resources.defer(() => rmSync(folder, { recursive: true }));
-    const kept = (system: JobSystem): JobSystem => resources.adopt(system, () => system.close());
-    const clusters = async (name: string, checkout?: string): Promise<Systems> => ({
-      usual: kept(await grapevineSystem(join(folder, name), false, checkout)),
-      single: kept(await grapevineSystem(join(folder, `${name}-single`), true, checkout)),
-    });
-    const contenderOf = async (name: string, systems: Systems): Promise<Contender> => {
-      for (const { run } of parts) await run(systems, warmUpMs);
-      return { name, run: async (part) => (await parts[part]?.run(systems, runMs)) ?? [] };
-    };
-    const redis = kept(await bullSystem(folder));
-    const contenders = [
-      await contenderOf('grapevine', await clusters('ours')),
-      await contenderOf(bull, { usual: redis, single: redis }),
-      await contenderOf(release, await clusters('released', releasedCheckout('0.2.0'))),
-    ];
+    const contenders: Contender[] = [];
+    for (const [name, start] of Object.entries(products)) {
+      const folder = resources.use(await temporaryFolder());
+      const system = resources.adopt(await start(folder.path), (started) => started.close());
+      for (const callers of callerCounts) await processJobs(system, callers, warmUpMs);
+      const run = (part: number): Promise<readonly number[]> => {
+        const callers = callerCounts[part];
+        return callers === undefined ? loneJobs(system, runMs) : processJobs(system, callers, runMs);
+      };
+      contenders.push({ name, run });
+    }
     const running = resources.move();
-    return { parts: parts.length, contenders, close: () => running.disposeAsync() };
+    return { parts: callerCounts.length + 1, contenders, close: () => running.disposeAsync() };
   },
 };
 
-function rateFigures(what: string, item: string, target: Figure['targets'][number]): Figure[] {
-  const time = `${what}, CPU time of servers and client`;
+function rateFigures(callers: number): Figure[] {
+  const what = `${callers} publishers, concurrency ${callers}`;
   return [
-    { what, unit: `${item}s/s`, better: 'higher', targets: [target] },
-    { what: time, unit: `µs/${item}`, better: 'lower', targets: [], isDetail: true },
+    { what, unit: 'jobs/s', better: 'higher', targets: [{ against: rabbit, must: 0.75, aim: 1.5 }] },
+    { what: `${what}, CPU time of servers and client`, unit: 'µs/job', better: 'lower', targets: [], isDetail: true },
   ];
 }

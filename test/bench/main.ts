@@ -8,17 +8,15 @@ import { append } from './append.ts';
 import { cells } from './cells.ts';
 import { gateway } from './gateway.ts';
 import { gossip } from './gossip.ts';
-import { graphql } from './graphql.ts';
 import { type Benchmark, measure, meetsTargets, printed, type Report } from './harness.ts';
 import { jobs } from './jobs.ts';
 import { live } from './live.ts';
+import { manySubscribers } from './many-subscribers.ts';
 import { memory } from './memory.ts';
 import { type BenchOptions, help, readOptions } from './options.ts';
 import { patternsCost } from './patterns.ts';
 import { previousRelease } from './previous-release.ts';
-import { publish } from './publish.ts';
 import { publishPath } from './publish-path.ts';
-import { queue } from './queue.ts';
 import { quiet } from './quiet.ts';
 import { reconcile } from './reconcile.ts';
 import { replacedNodes } from './replaced-nodes.ts';
@@ -27,7 +25,6 @@ import { scale } from './scale.ts';
 import { services } from './services.ts';
 import { steady } from './steady.ts';
 import { storedMessages } from './stored-messages.ts';
-import { tree } from './tree.ts';
 import { visible } from './visible.ts';
 
 const benchmarks: readonly Benchmark[] = [
@@ -35,15 +32,13 @@ const benchmarks: readonly Benchmark[] = [
   cells,
   gateway,
   gossip,
-  graphql,
   jobs,
   live,
+  manySubscribers,
   memory,
   patternsCost,
   previousRelease,
-  publish,
   publishPath,
-  queue,
   quiet,
   reconcile,
   replacedNodes,
@@ -51,7 +46,6 @@ const benchmarks: readonly Benchmark[] = [
   services,
   steady,
   storedMessages,
-  tree,
   visible,
 ];
 const resultsFile = 'test/bench/results.md';

@@ -14,7 +14,7 @@ test('selects all or the named benchmarks, always in the same order', () => {
   assert.deepEqual(read('tree')?.chosen, benchmarks.slice(1));
   assert.equal(read('tree', '--docs')?.writesDocument, true);
   assert.deepEqual(read('tree', 'append')?.chosen, benchmarks);
-  assert.equal(read('tree', '--quick')?.quick, true);
+  assert.deepEqual(read('--quick', '--docs'), { chosen: benchmarks, writesDocument: true, quick: true });
 });
 
 test('help lists all names', () => {
@@ -25,5 +25,4 @@ test('help lists all names', () => {
 test('wrong options are rejected before the first measurement', () => {
   assert.throws(() => read('shrub'), /no benchmark shrub; expected any of: append, tree\./);
   assert.throws(() => read('--rounds'), /--rounds/);
-  assert.throws(() => read('--quick', '--docs'), /--docs needs complete/);
 });

@@ -19,7 +19,7 @@ export function help(benchmarks: readonly Listed[]): string {
 ${benchmarks.map(({ name, title }) => `  ${name.padEnd(longest)}  ${title}`).join('\n')}
 
   --quick  fewer and shorter rounds, to compare versions while tuning
-  --docs   also writes test/bench/results.md, or the rows of those that are named
+  --docs   also writes test/bench/results.md, or the rows of those that are named; a row's command shows --quick
 
 Prints tables and writes bench-report.json and bench-report.html. Exit code 0 when every must is met, 1 when one is missed, 2 for a
 wrong name or option.
@@ -46,7 +46,6 @@ export function readOptions<One extends Listed>(
     const known = benchmarks.map(({ name }) => name).join(', ');
     throw new RangeError(`There is no benchmark ${unknown.join(', ')}; expected any of: ${known}.`);
   }
-  if (values.docs && values.quick) throw new RangeError('--docs needs complete measurements: remove --quick.');
   const chosen = benchmarks.filter(({ name }) => positionals.length === 0 || positionals.includes(name));
   return { chosen, writesDocument: values.docs, quick: values.quick };
 }

@@ -1,18 +1,20 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { releasedCheckout } from '../fixtures/released-checkout.ts';
+import { temporaryFolder } from '../fixtures/temporary-folder.ts';
 import type { Benchmark } from './harness.ts';
 import { cpuMicroseconds, privateMegabytes } from './process-cost.ts';
-import { type DefaultCluster, startDefaultCluster } from './publish-path/default-cluster.ts';
+import { startDefaultCluster } from './publish-path/default-cluster.ts';
 import { messagesPath, text, topic } from './publish-path/requests.ts';
+import { floor, type Servers, startFloor } from './quiet/floor.ts';
 
-const against = 'release 0.2.0';
 const perSecond = 25;
-/** In seconds. A measurement spans whole periods of the slowest regular work, the console's samples. */
-const complete = { seconds: 20, warmUpSeconds: 60 };
-const short = { seconds: 5, warmUpSeconds: 15 };
+/**
+ * A complete measurement spans a period of the slowest regular work, the console's samples. Its warm-up has the
+ * publishes of four minutes.
+ */
+const complete = { seconds: 10, warmUpPublishes: 6_000 };
+const short = { seconds: 4, warmUpPublishes: 3_000 };
 
 const publishing = `${perSecond} REST publishes a second, with keys`;
 
@@ -21,32 +23,43 @@ export const quiet: Benchmark = {
   name: 'quiet',
   title: 'default cluster, all processes',
   figures: [
-    { what: 'idle: CPU time', unit: 'ms/s', better: 'lower', targets: [{ against, must: 2.5, aim: 10 }] },
+    { what: 'idle: CPU time', unit: 'ms/s', better: 'lower', targets: [] },
     { what: 'idle: private memory', unit: 'MB', better: 'lower', targets: [] },
-    { what: `${publishing}: CPU time of each`, unit: 'ms', better: 'lower', targets: [{ against, must: 1.5, aim: 3 }] },
+    {
+      what: `${publishing}: CPU time of each`,
+      unit: 'ms',
+      better: 'lower',
+      targets: [{ against: floor, must: 0.6, aim: 0.9 }],
+    },
     { what: `${publishing}: median latency`, unit: 'ms', better: 'lower', targets: [] },
     { what: `${publishing}: 99th percentile of latency`, unit: 'ms', better: 'lower', targets: [] },
   ],
-  rounds: 5,
+  rounds: 3,
+  quickRounds: 2,
   prepare: async (quick) => {
-    const { seconds, warmUpSeconds } = quick ? short : complete;
-    const folder = mkdtempSync(join(tmpdir(), 'grapevine-bench-'));
+    const { seconds, warmUpPublishes } = quick ? short : complete;
+    await using resources = new AsyncDisposableStack();
+    const folder = resources.use(await temporaryFolder()).path;
+    const start = async (name: string, checkout?: string): Promise<Servers> =>
+      resources.adopt(await startDefaultCluster(name, join(folder, name), checkout), (cluster) => cluster.close());
     const clusters = [
-      await startDefaultCluster('grapevine', join(folder, 'ours')),
-      await startDefaultCluster(against, join(folder, 'released'), releasedCheckout('0.2.0')),
+      await start('grapevine'),
+      await startFloor(folder, resources),
+      await start('release 0.3.0', releasedCheckout('0.3.0')),
     ];
-    // At the same rate, because the code of a quiet cluster does not become as hot as that of a busy one.
-    await Promise.all(clusters.map((cluster) => whilePublishing(cluster, warmUpSeconds)));
+    // One at a time, because publishes that arrive together run other code.
+    const warmUp = async (cluster: Servers): Promise<void> => {
+      for (let made = 0; made < warmUpPublishes; made++) await publish(cluster);
+    };
+    await Promise.all(clusters.map(warmUp));
+    const running = resources.move();
     return {
       parts: 2,
       contenders: clusters.map((cluster) => ({
         name: cluster.name,
         run: (part) => (part === 0 ? whileIdle(cluster, seconds) : whilePublishing(cluster, seconds)),
       })),
-      close: async () => {
-        for (const cluster of clusters) await cluster.close();
-        rmSync(folder, { recursive: true });
-      },
+      close: () => running.disposeAsync(),
     };
   },
 };
@@ -54,7 +67,7 @@ export const quiet: Benchmark = {
 /** Time in which a cluster completes the work that the last publish left. */
 const settleMs = 2_000;
 
-async function whileIdle(cluster: DefaultCluster, seconds: number): Promise<number[]> {
+async function whileIdle(cluster: Servers, seconds: number): Promise<number[]> {
   await pause(settleMs);
   const beforeMs = cpuMs(cluster);
   await pause(seconds * 1_000);
@@ -62,7 +75,7 @@ async function whileIdle(cluster: DefaultCluster, seconds: number): Promise<numb
 }
 
 /** Publishes at fixed times, whether or not earlier publishes have ended. */
-async function whilePublishing(cluster: DefaultCluster, seconds: number): Promise<number[]> {
+async function whilePublishing(cluster: Servers, seconds: number): Promise<number[]> {
   const count = seconds * perSecond;
   const beforeMs = cpuMs(cluster);
   const publishes = Array.from({ length: count }, (_, i) =>
@@ -74,7 +87,7 @@ async function whilePublishing(cluster: DefaultCluster, seconds: number): Promis
 }
 
 /** Returns the latency in milliseconds. */
-async function publish({ gateway, token }: DefaultCluster): Promise<number> {
+async function publish({ gateway, token }: Servers): Promise<number> {
   const startedMs = performance.now();
   const response = await fetch(gateway + messagesPath(topic), {
     method: 'POST',
@@ -90,10 +103,10 @@ async function publish({ gateway, token }: DefaultCluster): Promise<number> {
   return performance.now() - startedMs;
 }
 
-function cpuMs(cluster: DefaultCluster): number {
+function cpuMs(cluster: Servers): number {
   return sumOver(cluster, cpuMicroseconds) / 1_000;
 }
 
-function sumOver({ processes }: DefaultCluster, figureOf: (pid: number) => number): number {
+function sumOver({ processes }: Servers, figureOf: (pid: number) => number): number {
   return processes.reduce((sum, { pid }) => sum + figureOf(pid), 0);
 }

@@ -8,10 +8,8 @@ import { rival } from './rivals.ts';
 /** The parts of the client that the benchmarks use. */
 export interface RedisClient {
   connect(): Promise<unknown>;
-  duplicate(): RedisClient;
   on(event: 'error', listener: (error: Error) => void): void;
   xAdd(key: string, id: '*', fields: Record<string, string>): Promise<string>;
-  sendCommand(args: readonly string[]): Promise<unknown>;
   close(): Promise<void>;
 }
 interface RedisModule {

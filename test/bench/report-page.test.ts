@@ -54,3 +54,11 @@ test('new rows of one benchmark replace its old ones, and leave those of others'
   );
   assert.equal(updatedDocument(updated, [slower], machine, later), updated);
 });
+
+test('rows say whether they are from a quick run, and either kind replaces the other', async () => {
+  const [tree] = await reports();
+  const complete = updatedDocument(resultsDocument([tree], machine, at), [tree], machine, at);
+  const quick = updatedDocument(complete, [{ ...tree, isQuick: true }], machine, at);
+  assert.equal(quick, complete.replaceAll('-- tree`', '-- tree --quick`'));
+  assert.equal(updatedDocument(quick, [tree], machine, at), complete);
+});

@@ -55,11 +55,11 @@ ${reports.flatMap(rowsOf).join('\n')}
 
 /** Returns `document` with new rows for the benchmarks in `reports`, and a line above the table that says when they are from. */
 export function updatedDocument(document: string, reports: readonly Report[], machine: Machine, at: string): string {
-  const names = [...new Set(reports.map(({ name }) => name))];
-  const commands = names.map(commandOf);
+  const commands = [...new Set(reports.map(commandOf))];
+  const replaced = reports.flatMap(({ name }) => [false, true].map((isQuick) => commandOf({ name, isQuick })));
   const lines = document.trimEnd().split('\n');
   const others = lines.filter(
-    (line) => !commands.some((command) => line.endsWith(`${command} |`) || line.startsWith(`The rows of ${command} `)),
+    (line) => !replaced.some((command) => line.endsWith(`${command} |`) || line.startsWith(`The rows of ${command} `)),
   );
   const tableAt = others.findIndex((line) => line.startsWith('|'));
   const [text, header, rows] = [
@@ -76,19 +76,20 @@ export function updatedDocument(document: string, reports: readonly Report[], ma
   return `${[...text, ...notes, '', ...header, ...sorted].join('\n')}\n`;
 }
 
-function commandOf(name: string): string {
-  return `\`npm run bench -- ${name}\``;
+function commandOf({ name, isQuick }: Pick<Report, 'name' | 'isQuick'>): string {
+  return `\`npm run bench -- ${name}${isQuick ? ' --quick' : ''}\``;
 }
 
-function rowsOf({ name, title, unit, better, isDetail, contenders }: Report): string[] {
+function rowsOf(report: Report): string[] {
+  const { title, unit, better, isDetail, contenders } = report;
   const [ours, ...rivals] = contenders;
   if (ours === undefined || isDetail) return [];
   const own = `${formatted(ours.median)} ${unit} (${formatted(ours.lowest)}–${formatted(ours.highest)})`;
   const what = `${title} (${better} is better)`;
   return (rivals.length === 0 ? [undefined] : rivals).map((rival) =>
     rival === undefined
-      ? `| ${what} | ${own} | | | ${goal(ours, ` ${unit}`)} | ${commandOf(name)} |`
-      : `| ${what} | ${own} | ${rival.name}: ${formatted(rival.median)} ${unit} | ${times(rival.ratio)} | ${goal(rival, '×') || goal(ours, ` ${unit}`)} | ${commandOf(name)} |`,
+      ? `| ${what} | ${own} | | | ${goal(ours, ` ${unit}`)} | ${commandOf(report)} |`
+      : `| ${what} | ${own} | ${rival.name}: ${formatted(rival.median)} ${unit} | ${times(rival.ratio)} | ${goal(rival, '×') || goal(ours, ` ${unit}`)} | ${commandOf(report)} |`,
   );
 }
 

@@ -79,10 +79,10 @@ export class Installer {
 
   async #extract(name: string, source: DebianFile): Promise<void> {
     using folder = mkdtempDisposableSync(join(tmpdir(), 'grapevine-programs-'));
-    await this.#run('apt-get', ['download', source.package], folder.path);
-    await this.#unpack(name, source.path, (target) =>
-      this.#run('dpkg-deb', ['-x', ...readdirSync(folder.path), target], folder.path),
-    );
+    await this.#run('apt-get', ['download', source.package, ...(source.companions ?? [])], folder.path);
+    await this.#unpack(name, source.path, async (target) => {
+      for (const file of readdirSync(folder.path)) await this.#run('dpkg-deb', ['-x', file, target], folder.path);
+    });
   }
 
   #installFromCondaForge(name: string, source: CondaPackage): Promise<void> {

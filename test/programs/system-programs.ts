@@ -24,6 +24,8 @@ export interface DebianFile {
   readonly kind: 'file';
   readonly package: string;
   readonly path: string;
+  /** Packages that are unpacked into the same folder, because installing them would start a server too. */
+  readonly companions?: readonly string[];
   /** What the program needs to start. */
   readonly libraries?: DebianPackages;
 }
@@ -117,6 +119,21 @@ export const systemPrograms: readonly SystemProgram[] = [
     purposes: benchmarks,
     elsewhere: '/usr/lib/nginx/modules/ngx_nchan_module.so',
     source: fileOf('libnginx-mod-nchan', 'usr/lib/nginx/modules/ngx_nchan_module.so'),
+  },
+  {
+    name: 'rabbitmq-server',
+    use: 'jobs with three copies',
+    purposes: benchmarks,
+    source: {
+      ...fileOf('rabbitmq-server', 'usr/lib/rabbitmq/bin/rabbitmq-server'),
+      // An installed Erlang listens on the port of its name server, epmd.
+      companions: [
+        ...['asn1', 'base', 'crypto', 'eldap', 'inets', 'mnesia', 'os-mon', 'parsetools', 'public-key'],
+        ...['runtime-tools', 'ssl', 'syntax-tools', 'tools', 'xmerl'],
+      ].map((part) => `erlang-${part}`),
+      // Their names in Debian 12.
+      libraries: debian('libssl3', 'libsystemd0', 'libtinfo6', 'procps'),
+    },
   },
   { name: 'wrk', use: 'load by HTTP/1.1', purposes: benchmarks, source: debian('wrk') },
   { name: 'h2load', use: 'load by HTTP/2', purposes: benchmarks, source: debian('nghttp2-client') },

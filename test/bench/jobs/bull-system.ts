@@ -4,22 +4,21 @@ import { RedisServer } from '../redis-server.ts';
 import type { JobSystem } from './loads.ts';
 
 /** BullMQ on one Redis server, whose data goes into `folder`. */
-export async function bullSystem(folder: string): Promise<JobSystem> {
+export async function bullSystem(folder: string, name: string): Promise<JobSystem> {
   const { Queue, Worker } = bullmq();
   const server = await RedisServer.start(folder);
   const connection = { path: server.path, maxRetriesPerRequest: null };
-  const queues = new Map<string, InstanceType<typeof Queue>>();
-  const queueOf = (name: string) => queues.getOrInsertComputed(name, () => new Queue(name, { connection }));
+  const queue = new Queue(name, { connection });
   return {
     pids: [server.pid],
-    publish: (queue, job) => queueOf(queue).add('job', job, { removeOnComplete: true }),
-    work: async (queue, concurrency, handle, signal) => {
-      const worker = new Worker(queue, async () => handle(), { connection, concurrency });
+    publish: (job) => queue.add('job', job, { removeOnComplete: true }),
+    work: async (concurrency, handle, signal) => {
+      const worker = new Worker(name, async () => handle(), { connection, concurrency });
       await once(signal, 'abort');
       await worker.close();
     },
     close: async () => {
-      for (const queue of queues.values()) await queue.close();
+      await queue.close();
       await server.close();
     },
   };

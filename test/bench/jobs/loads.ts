@@ -7,9 +7,9 @@ export interface JobSystem {
   /** Its server processes. */
   readonly pids: readonly number[];
   /** Resolves when the job is on disk. */
-  publish(queue: string, job: object): Promise<unknown>;
+  publish(job: object): Promise<unknown>;
   /** Calls `handle` for each job until `signal` is aborted. Resolves when all that it has handled are settled. */
-  work(queue: string, concurrency: number, handle: () => void, signal: AbortSignal): Promise<void>;
+  work(concurrency: number, handle: () => void, signal: AbortSignal): Promise<void>;
   close(): Promise<void>;
 }
 
@@ -17,8 +17,9 @@ export interface JobSystem {
 type Rate = readonly [number, number];
 
 const job = { order: 17, text: 'm'.repeat(200) };
-/** Between lone publishes, in milliseconds: the last one has reached all nodes by then. */
-const lonePauseMs = 20;
+/** Between lone jobs, in milliseconds: the last one is settled by then. */
+const lonePauseMs = 40;
+const loneConcurrency = 20;
 
 /** Publishes for `ms` while one worker runs. The time ends when the worker has got the last job. */
 export async function processJobs(system: JobSystem, callers: number, ms: number): Promise<Rate> {
@@ -28,9 +29,9 @@ export async function processJobs(system: JobSystem, callers: number, ms: number
   const handle = (): void => {
     if (++handled >= total) allHandled.resolve();
   };
-  const working = system.work('jobs', callers, handle, stop.signal);
+  const working = system.work(callers, handle, stop.signal);
   const rate = await rateOf(system, async () => {
-    total = await publishFor(system, 'jobs', callers, ms);
+    total = await publishFor(system, callers, ms);
     if (handled < total) await Promise.race([allHandled.promise, working]);
     return total;
   });
@@ -39,27 +40,33 @@ export async function processJobs(system: JobSystem, callers: number, ms: number
   return rate;
 }
 
-export function publishOnly(system: JobSystem, callers: number, ms: number): Promise<Rate> {
-  return rateOf(system, () => publishFor(system, 'messages', callers, ms));
-}
-
-/** Returns the median latency in milliseconds. */
-export async function lonePublishes(system: JobSystem, ms: number): Promise<readonly [number]> {
-  const latencies: number[] = [];
-  for (const endMs = performance.now() + ms; performance.now() < endMs; await pause(lonePauseMs)) {
-    const startMs = performance.now();
-    await system.publish('messages', job);
-    latencies.push(performance.now() - startMs);
-  }
-  return [median(latencies)];
+/** Returns the median times until a publish has ended and until its job starts, and the CPU time of a job, in ms. */
+export async function loneJobs(system: JobSystem, ms: number): Promise<readonly number[]> {
+  const stop = new AbortController();
+  let started = Promise.withResolvers<number>();
+  const working = system.work(loneConcurrency, () => started.resolve(performance.now()), stop.signal);
+  const [publishesMs, startsMs]: [number[], number[]] = [[], []];
+  const [, microseconds] = await rateOf(system, async () => {
+    for (const endMs = performance.now() + ms; performance.now() < endMs; await pause(lonePauseMs)) {
+      started = Promise.withResolvers();
+      const sentMs = performance.now();
+      await system.publish(job);
+      publishesMs.push(performance.now() - sentMs);
+      startsMs.push(Number(await Promise.race([started.promise, working])) - sentMs);
+    }
+    return startsMs.length;
+  });
+  stop.abort();
+  await working;
+  return [median(publishesMs), median(startsMs), microseconds / 1_000];
 }
 
 /** Each caller publishes one job after another. Returns their number. */
-async function publishFor(system: JobSystem, queue: string, callers: number, ms: number): Promise<number> {
+async function publishFor(system: JobSystem, callers: number, ms: number): Promise<number> {
   const endMs = performance.now() + ms;
   let published = 0;
   const call = async (): Promise<void> => {
-    for (; performance.now() < endMs; published++) await system.publish(queue, job);
+    for (; performance.now() < endMs; published++) await system.publish(job);
   };
   await Promise.all(Array.from({ length: callers }, call));
   return published;

@@ -3,7 +3,7 @@ import { until } from '../../fixtures/until.ts';
 import { median } from '../harness.ts';
 import { bodyWith, cpuOf, kilobytesOf, type LiveServer, paced, subscribeAll } from './live-server.ts';
 
-export const fanOutSockets = 1_000;
+export const fanOutSockets = 2_000;
 const topic = 'room/0';
 const publishesPerSecond = 5;
 /** Time for a server to finish its start, or the start of subscriptions, in milliseconds. */
@@ -31,7 +31,7 @@ export async function measureFanOut(start: (sockets: number) => Promise<LiveServ
     return (cpuOf(server) - cpu) / latenciesMs.length;
   };
   // Warms up the compilers.
-  await deliver(quick ? 3 : 8);
-  const microseconds = await deliver(quick ? 4 : 25);
+  await deliver(quick ? 3 : 6);
+  const microseconds = await deliver(quick ? 4 : 10);
   return [microseconds, median(latenciesMs), kilobytes];
 }

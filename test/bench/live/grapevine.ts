@@ -3,16 +3,16 @@ import { WebSocket } from 'ws';
 import { startCluster, stopCluster } from '../../e2e/cluster.ts';
 import { manySubscribers } from '../../fixtures/many-subscribers.ts';
 import { userTokens } from '../../fixtures/user-tokens.ts';
-import { post, type StartLiveServer } from './live-server.ts';
+import { type LiveServer, post } from './live-server.ts';
 
 const query =
   'subscription ($topic: String!) { messageAdded(topic: $topic) { message { id topic author createdAt body } consistencyToken } }';
 
 /** The default cluster. All clients have one address, so the limits for an address are lifted. */
-export const startGrapevine: StartLiveServer = async (dataDir, sockets) => {
+export async function startGrapevine(dataDir: string, sockets: number, checkout?: string): Promise<LiveServer> {
   const rate = JSON.stringify({ perSecond: 1_000_000, burst: 1_000_000 });
   const environment = { ...manySubscribers(sockets), GRAPEVINE_GATEWAY__RATE_LIMIT__ADDRESS: rate };
-  const cluster = await startCluster({ dataDir, environment });
+  const cluster = await startCluster({ dataDir, environment, ...(checkout === undefined ? {} : { checkout }) });
   const tokenOf = await userTokens(dataDir, 'room');
   const headers = { authorization: `Bearer ${cluster.tokens.mobile}`, 'content-type': 'application/json' };
   return {
@@ -39,4 +39,4 @@ export const startGrapevine: StartLiveServer = async (dataDir, sockets) => {
       ),
     [Symbol.asyncDispose]: () => stopCluster(cluster),
   };
-};
+}

@@ -21,18 +21,9 @@ export interface Measured {
 }
 
 /** Sends the load to a proxy with wrk. Fails on any error. */
-export function putLoad(proxy: ProxyProcess, load: Load, scriptFile: string): Promise<Measured> {
-  return putScript(proxy, load, wrkScript(load), scriptFile);
-}
-
-/** Sends the requests of a wrk script to a process. Fails on any error. */
-export async function putScript(
-  { port, child, name }: ProxyProcess,
-  { connections, seconds, path }: Omit<Load, 'tokens'>,
-  script: string,
-  scriptFile: string,
-): Promise<Measured> {
-  writeFileSync(scriptFile, script);
+export async function putLoad({ port, child, name }: ProxyProcess, load: Load, scriptFile: string): Promise<Measured> {
+  const { connections, seconds, path } = load;
+  writeFileSync(scriptFile, wrkScript(load));
   const options = [
     '--timeout=30s',
     `--connections=${connections}`,

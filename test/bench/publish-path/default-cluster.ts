@@ -22,15 +22,9 @@ export interface DefaultCluster extends Stack {
 }
 
 /** Runs `grapevine up` of a checkout, with default settings apart from the rate limits. */
-export async function startDefaultCluster(
-  name: string,
-  dataDir: string,
-  checkout?: string,
-  single = false,
-): Promise<DefaultCluster> {
+export async function startDefaultCluster(name: string, dataDir: string, checkout?: string): Promise<DefaultCluster> {
   const cluster = await startCluster({
     dataDir,
-    single,
     environment: withoutRateLimits,
     ...(checkout === undefined ? {} : { checkout }),
   });

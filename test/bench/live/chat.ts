@@ -1,0 +1,33 @@
+import { until } from '../../fixtures/until.ts';
+import { median } from '../harness.ts';
+import { bodyWith, cpuOf, type LiveServer, paced, subscribeAll } from './live-server.ts';
+
+export const chat = { users: 2_000, rooms: 200, perSecond: 200 };
+
+const roomOf = (index: number): string => `room/${index % chat.rooms}`;
+
+/** Each user is in one room. Returns the CPU time of a message with its deliveries, and their median latency, in ms. */
+export async function measureChat(start: (sockets: number) => Promise<LiveServer>, quick: boolean) {
+  await using resources = new AsyncDisposableStack();
+  const server = resources.use(await start(chat.users));
+  let latenciesMs: number[] = [];
+  const users = { sockets: chat.users, topicsOf: (user: number) => [roomOf(user)] };
+  await subscribeAll(server, resources, users, (_user, sentMs) => {
+    latenciesMs.push(performance.now() - Number(sentMs));
+  });
+
+  const talk = async (seconds: number): Promise<number> => {
+    latenciesMs = [];
+    const cpu = cpuOf(server);
+    const count = seconds * chat.perSecond;
+    await paced(count, chat.perSecond, (index) => server.publish(roomOf(index), bodyWith(performance.now())));
+    await until(
+      'every user has the messages of its room',
+      () => latenciesMs.length >= (count * chat.users) / chat.rooms,
+    );
+    return (cpuOf(server) - cpu) / count / 1_000;
+  };
+  // Warms up the compilers.
+  await talk(quick ? 6 : 12);
+  return [await talk(quick ? 4 : 8), median(latenciesMs)];
+}

@@ -1,0 +1,40 @@
+import { releasedCheckout } from '../../fixtures/released-checkout.ts';
+import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
+import type { Prepared } from '../harness.ts';
+import { installRivals } from '../rivals.ts';
+import { startGrapevine } from './grapevine.ts';
+import type { LiveServer, StartLiveServer } from './live-server.ts';
+import { startNchan } from './nchan.ts';
+import { startSocketIo } from './socket-io.ts';
+
+interface Product {
+  readonly name: string;
+  readonly detail?: string;
+  readonly start: StartLiveServer;
+}
+
+/** Starts a server, puts a load on it and returns figures. */
+type Part = (start: (sockets: number) => Promise<LiveServer>, quick: boolean) => Promise<readonly number[]>;
+
+export const ours: Product = { name: 'grapevine', detail: 'gateway, BFFs and three nodes', start: startGrapevine };
+export const release: Product = {
+  name: 'release 0.3.0',
+  start: (folder, sockets) => startGrapevine(folder, sockets, releasedCheckout('0.3.0')),
+};
+export const socketIo: Product = { name: 'socket.io', detail: 'stores nothing', start: startSocketIo };
+export const nchan: Product = { name: 'Nchan', detail: 'checks no tokens, stores in memory', start: startNchan };
+
+/** Every part starts its server again, because a process keeps the memory that it has used once. */
+export function liveContenders(products: readonly Product[], parts: readonly Part[], quick: boolean): Prepared {
+  installRivals((line) => console.error(line));
+  return {
+    parts: parts.length,
+    contenders: products.map(({ start, ...names }) => ({
+      ...names,
+      run: async (part) => {
+        await using folder = await temporaryFolder();
+        return (await parts[part]?.((sockets) => start(folder.path, sockets), quick)) ?? [];
+      },
+    })),
+  };
+}
