@@ -31,6 +31,7 @@ export const live: Benchmark = {
       targets: [{ against: release.name, must: 1.5, aim: 3 }],
     },
     { what: `${inChat}: median latency`, unit: 'ms', better: 'lower', targets: [] },
+    { what: `${inChat}: rate reached`, unit: 'messages/s', better: 'higher', targets: [], isDetail: true },
   ],
   rounds: 3,
   quickRounds: 1,

@@ -56,6 +56,16 @@ test('installs packages, and takes only the program out of one that would start 
   assert.equal(await readFile(join(machine.checkout, 'node_modules/.bin/proxy'), 'utf8'), 'from proxy-server_1.deb\n');
 });
 
+test('unpacks the companions of a package into its folder', async (t) => {
+  const machine = await machineWith(t, {
+    'apt-get': '[ "$1" != download ] || { : > $2.deb; : > $3.deb; }',
+    'dpkg-deb': 'mkdir -p $3/usr/sbin; echo $2 >> $3/usr/sbin/proxy',
+  });
+  await machine.install({ ...proxy, source: { ...proxy.source, companions: ['runtime'] } });
+  const unpacked = await readFile(join(machine.checkout, 'node_modules/.bin/proxy'), 'utf8');
+  assert.equal(unpacked, 'proxy-server.deb\nruntime.deb\n');
+});
+
 test('a setting exists only while its package is installed', async (t) => {
   const machine = await machineWith(t, { 'apt-get': '[ "$1" != install ] || cat ~/etc/setting >> ~/calls' });
   const setting = { path: join(machine.checkout, 'etc/setting'), line: 'start = false' };
