@@ -18,7 +18,7 @@ const maxMessageBytes = 1_000_000;
 async function start(t, { offersLinks = true, takesLinks = true } = {}) {
   const gateway = await startRunningGateway({ healthCheck: { intervalMs: 100, timeoutMs: 60_000 } }, 'dispatch');
   t.after(() => gateway.stop());
-  const bff = { served: [], links: [], refuses: false };
+  const bff = { served: [], links: [], refuses: false, offersInTunnels: false };
   const serve = (socket, headers) => {
     const { subject } = gateway.identities.verify(headers[identityHeader]);
     const served = { socket, subject, messages: [], drains: 0, closes: 0 };
@@ -36,6 +36,7 @@ async function start(t, { offersLinks = true, takesLinks = true } = {}) {
     const isLink = request.url === linkPath;
     if (isLink ? !takesLinks : bff.refuses) return void connection.end('HTTP/1.1 403 Forbidden\r\n\r\n');
     const server = new WebSocketServer({ noServer: true, maxPayload: isLink ? 0 : maxMessageBytes });
+    if (bff.offersInTunnels) server.on('headers', (lines) => lines.push(`${linkHeader}: ${maxMessageBytes}`));
     server.handleUpgrade(request, connection, Buffer.alloc(0), (webSocket) => {
       webSocket.on('error', () => {});
       if (!isLink) return serve(new DirectSocket(webSocket, connection), request.headers);
@@ -221,6 +222,16 @@ test('a link that has become silent gets no more clients after one has given up'
   await until(() => gateway.logs.some(({ status }) => status === 499));
   await roundTrip(await open());
   assert.equal(bff.links.length, 2);
+});
+
+test('before a health check has passed, the first tunnel shows that the BFF takes links', async (t) => {
+  const { gateway, bff, open } = await start(t, { offersLinks: false });
+  gateway.web.respondWith(() => {});
+  const checks = gateway.web.checks();
+  await until('a check waits', () => gateway.web.checks() > checks);
+  bff.offersInTunnels = true;
+  const [first] = [await open(), await open(), await open()];
+  assert.deepEqual([first.headers[linkHeader], bff.links.length, gateway.web.upgrades.length], [undefined, 1, 2]);
 });
 
 test('a BFF that was replaced by an earlier release since its last check gets a tunnel', async (t) => {

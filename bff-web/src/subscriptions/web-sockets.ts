@@ -1,7 +1,7 @@
 import { type IncomingMessage, type Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
-import { linkPath } from '@grapevine/shared/contracts/link.ts';
+import { linkHeader, linkPath } from '@grapevine/shared/contracts/link.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { requestIdOf, sendProblem } from '@grapevine/shared/http/problem-handler.ts';
 import type { IdentityVerifier } from '@grapevine/shared/identity/identity.ts';
@@ -45,6 +45,7 @@ export class WebSockets {
     this.#options = options;
     const maxPayload = options.maxRequestBytes;
     this.#clientServer = new WebSocketServer({ ...serverOptions, maxPayload, handleProtocols });
+    this.#clientServer.on('headers', (lines) => lines.push(`${linkHeader}: ${maxPayload}`));
   }
 
   /** Handles the upgrade requests of `server`. */

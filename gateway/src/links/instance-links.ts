@@ -1,6 +1,6 @@
-import type { Agent } from 'node:http';
+import type { Agent, IncomingHttpHeaders } from 'node:http';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
-import { linkPath } from '@grapevine/shared/contracts/link.ts';
+import { linkHeader, linkPath } from '@grapevine/shared/contracts/link.ts';
 import type { HostWatch } from '@grapevine/shared/http/host-watch.ts';
 import { requestIdHeader } from '@grapevine/shared/http/problem-handler.ts';
 import type { HttpRequestOptions } from '@grapevine/shared/http-client/exchange.ts';
@@ -32,8 +32,8 @@ export interface LinkPorts {
 /** The links to one BFF. They are opened when clients need them, and all but one close when they are empty. */
 export class InstanceLinks implements LinkOwner {
   readonly clock: Clock;
-  /** The largest message of a client. Undefined unless the BFF has said in its last health check that it takes links. */
-  maxMessageBytes: number | undefined;
+  /** The largest message of a client. Undefined unless the BFF has said that it takes links. */
+  #maxMessageBytes: number | undefined;
   readonly #url: URL;
   readonly #ports: LinkPorts;
   readonly #links = new Set<Link>();
@@ -44,12 +44,17 @@ export class InstanceLinks implements LinkOwner {
     this.clock = ports.clock;
   }
 
+  /** Learns whether the BFF takes links, from its response to a health check or to a tunnelled WebSocket. */
+  learnFrom(headers: IncomingHttpHeaders): void {
+    this.#maxMessageBytes = Number(headers[linkHeader]) || undefined;
+  }
+
   /** Asks the BFF for a socket. Returns undefined if it takes no links. */
   open(
     { path, headers: lines }: HttpRequestOptions,
     outcomes: Pick<SocketRequest, 'onAccepted' | 'onDeclined'>,
   ): LinkedSocket | undefined {
-    const { maxMessageBytes } = this;
+    const maxMessageBytes = this.#maxMessageBytes;
     if (maxMessageBytes === undefined) return undefined;
     const headers: Record<string, string> = {};
     for (let at = 0; at < lines.length; at += 2) {

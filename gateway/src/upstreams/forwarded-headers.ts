@@ -7,6 +7,7 @@ import {
   sessionHeader,
   timeLeftHeader,
 } from '@grapevine/shared/contracts/headers.ts';
+import { linkHeader } from '@grapevine/shared/contracts/link.ts';
 import { requestIdHeader } from '@grapevine/shared/http/problem-handler.ts';
 import { traceparentHeader, tracestateHeader } from '@grapevine/shared/telemetry/tracing/traceparent.ts';
 import { withoutBearer } from '../auth/bearer-subprotocol.ts';
@@ -69,6 +70,7 @@ const notReturned = new Set([
   'connection',
   gatewayCacheHeader,
   costHeader,
+  linkHeader,
   partialFailureHeader,
   'http2-settings',
   'keep-alive',

@@ -1,5 +1,4 @@
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
-import { linkHeader } from '@grapevine/shared/contracts/link.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { errorFromProblem } from '@grapevine/shared/errors/problem.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
@@ -182,9 +181,8 @@ export class HealthCheck {
   }
 
   #learnFrom(response: UpstreamResponse): void {
-    const { links } = this.#instance;
     this.#instance.release = releaseIn(response);
-    if (links !== undefined) links.maxMessageBytes = Number(response.headers[linkHeader]) || undefined;
+    this.#instance.links?.learnFrom(response.headers);
   }
 
   /** Whether the instance has sent anything since the last call. */

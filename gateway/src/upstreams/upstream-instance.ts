@@ -1,3 +1,4 @@
+import { Duplex } from 'node:stream';
 import { guardedLookup } from '@grapevine/shared/http/forbidden-target.ts';
 import { HostWatch } from '@grapevine/shared/http/host-watch.ts';
 import type { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
@@ -275,6 +276,8 @@ export class UpstreamInstance implements AttemptOwner {
 
   #onResponse(response: UpstreamResponse, request: ExchangeOptions, startedMs: number): CallOutcome {
     const nowMs = this.#clock.monotonicMs();
+    // After a start, thousands of clients may connect before the next health check.
+    if (response.body instanceof Duplex) this.links?.learnFrom(response.headers);
     const status = outcomeOf(response);
     if (status >= 500 && !isPartialFailure(response)) {
       return isStatusCausedByClient(status, request, nowMs) ? 'abandoned' : this.#failed(request);

@@ -9,7 +9,10 @@ import { z } from 'zod';
 
 export const linkPath = '/gateway/link';
 
-/** In the response to a health check, says that the BFF takes links. Its value is the largest message of a client. */
+/**
+ * Says that a BFF takes links, in its responses to health checks and to WebSockets that were passed through. Its value
+ * is the largest message of a client.
+ */
 export const linkHeader = 'grapevine-link-max-bytes';
 
 /** Unconfirmed characters of one socket at which the sender waits. A subscription that waits long reads from a node. */

@@ -172,11 +172,11 @@ for (const [name, setup] of Object.entries(setups)) {
 
 test('the WebSockets of clients reach bff-web over a link', async (t) => {
   const protocols = ['graphql-transport-ws', `bearer.${cluster.tokens.web}`];
-  // The gateway learns from a health check that the BFF takes links.
-  await until('there is a link', async () => {
+  // At the latest, the gateway learns from the first one that the BFF takes links.
+  for (let i = 0; i < 2; i++) {
     const socket = new WebSocket(`${cluster.gateway.replace('http', 'ws')}/web/graphql`, protocols);
     t.after(() => socket.close());
     await once(socket, 'open');
-    return /^grapevine_web_links\S* 1$/m.test((await scrape(cluster)).get('bff-web') ?? '');
-  });
+  }
+  assert.match((await scrape(cluster)).get('bff-web'), /^grapevine_web_links\S* 1$/m);
 });
