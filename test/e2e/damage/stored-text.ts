@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { until } from '../../fixtures/until.ts';
 
-/** Longer than a node takes to move data from the journal to the database (250 ms), in milliseconds. */
+/** Longer than a node takes to move its last write from the journal to the database (250 ms), in milliseconds. */
 const settleMs = 400;
 
 /**

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { toHex } from '@grapevine/shared/log/bytes.ts';
+import { until } from '@grapevine/test/fixtures/until.ts';
 import { journalNames } from './journal-format.ts';
 import { JournaledKeyValue, readJournaled } from './journaled-key-value.ts';
 import type { Change, KeyValueReader } from './key-value.ts';
@@ -87,6 +88,15 @@ describe('a database behind a journal', () => {
     t.mock.timers.tick(1_000);
     database.release();
     await turnUntil(() => contentOf(database).length === 2);
+  });
+
+  test('transfers writes although more keep arriving', async () => {
+    const database = new MemoryKeyValue();
+    const store = await open(database, newFolder());
+    await until(async () => {
+      await store.write([put(1, 1)]);
+      return contentOf(database).length === 1;
+    });
   });
 
   test('waits for the database when the journal is full, without losing writes', async () => {

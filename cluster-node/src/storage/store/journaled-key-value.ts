@@ -20,10 +20,15 @@ import { outdatedViews } from './schema.ts';
 import { type StoreObserver, silentObserver } from './store-observer.ts';
 
 /**
- * How long changes in the journal may wait for the database, in milliseconds. A longer delay means that more of them replace
- * each other and need not be written, and fewer transactions. But reads search all waiting changes.
+ * How long the newest record of the journal waits for the database, in milliseconds. No later record names it, so
+ * after a crash, damage to it would look like a write that never finished.
  */
 const applyDelayMs = 250;
+/**
+ * While writes keep arriving, the transfer is put off for this many milliseconds. More changes then replace each other
+ * and need not be written, and there are fewer transactions. But reads search all waiting changes.
+ */
+const putOffMs = 1_000;
 /**
  * Waiting changes of this many bytes are applied immediately. That is a quarter of the journal, so writers seldom wait
  * for space in it. Each transaction delays some writes to the journal, because they share the disk.
@@ -60,6 +65,8 @@ export class JournaledKeyValue implements KeyValueStore {
   #placed: Promise<void> = Promise.resolve();
   #applying: Promise<void> | undefined;
   #timer: NodeJS.Timeout | undefined;
+  /** The time until which a write restarts `#timer`. */
+  #putOffUntilMs = 0;
   #trouble: GrapevineError | undefined;
   #recovering: Promise<void> | undefined;
   #retry: NodeJS.Timeout | undefined;
@@ -243,7 +250,10 @@ export class JournaledKeyValue implements KeyValueStore {
 
   #applySoon(): void {
     if (this.#waitingBytes >= applyBytes) this.#applyInBackground();
-    else this.#timer ??= setTimeout(() => this.#applyDue(), applyDelayMs);
+    else if (this.#timer === undefined) {
+      this.#timer = setTimeout(() => this.#applyDue(), applyDelayMs);
+      this.#putOffUntilMs = performance.now() + putOffMs;
+    } else if (performance.now() < this.#putOffUntilMs) this.#timer.refresh();
   }
 
   /** Changes that arrive during a transfer are not part of it. Its end starts the timer again. */
