@@ -141,10 +141,17 @@ export class ClusterCalls {
   /**
    * Opens a stream at a node that is not in `avoid`, and adds the node to `avoid`. Does not retry, because readers of streams must be
    * able to change to another node at any time anyway. Throws `NodeFailure` or the node's error.
+   * With `affinity`, it is the node that calls with the same one go to.
    */
-  async open(caller: Caller, path: string, avoid: Set<string>, signal: AbortSignal): Promise<Readable> {
+  async open(
+    caller: Caller,
+    path: string,
+    avoid: Set<string>,
+    signal: AbortSignal,
+    affinity?: string,
+  ): Promise<Readable> {
     await this.#directory.ready();
-    const channel = this.#directory.choose(avoid, { operation: streams });
+    const channel = this.#directory.choose(avoid, { operation: streams, affinity });
     if (channel === undefined) throw new NodeFailure('refused', 'there are no further nodes');
     avoid.add(channel.url);
     return this.#open(channel, caller, path, signal);

@@ -24,6 +24,7 @@ import { Feeds, type FeedsOptions, type MessagesRequest } from './feeds/feeds.ts
 import { PulledEvents } from './feeds/pulled-events.ts';
 import type { ErasureEvent, MessageEvent, SubscriptionRequest } from './feeds/subscription.ts';
 import { JobWatches } from './job-watches.ts';
+import { publishAffinity } from './node-directory.ts';
 import { OwnWrites } from './own-writes.ts';
 import { QueueCalls } from './queue-calls.ts';
 import { RelayCalls } from './relay-calls.ts';
@@ -154,7 +155,7 @@ export class ClusterClient implements Stoppable {
       throw new GrapevineError('INVALID_ARGUMENT', message);
     }
     const hasKeys = request.messages.some(({ idempotencyKey }) => idempotencyKey !== undefined);
-    const preferred = affinity ?? (hasKeys ? 'keys' : undefined);
+    const preferred = affinity ?? (hasKeys ? publishAffinity : undefined);
     const { acks = 1, timeoutMs } = request;
     // A batch takes as long as its slowest publish, and one that repeats a key may have to wait for the first one.
     const group = `${acks} ${acks > 1 ? timeoutMs : ''} ${hasKeys}`;

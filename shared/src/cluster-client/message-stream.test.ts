@@ -42,6 +42,25 @@ test('returns new messages of its topic, and closes the connection when the cons
   await until(() => open() === 0);
 });
 
+test('follows the node that accepts the publishes with keys', async () => {
+  await using under = await startClient();
+  const { cluster } = under;
+  const { results } = await under.client.publish(ada, { messages: [{ topic: 't', body: 'x', idempotencyKey: 'k' }] });
+  const accepting = cluster.nodes.find(({ origin }) => origin === results[0]?.origin);
+  // One client after another, so that chance cannot pass the test.
+  for (let calls = 0; calls < 4; calls++) {
+    const client = clientFor(cluster.seeds);
+    for (let i = 0; i < calls; i++) await client.currentToken();
+    const stream = client.stream(ada, { topics: ['t'], since: await client.currentToken() });
+    void stream.next();
+    const followed = await until(() => cluster.nodes.find(({ openStreams }) => openStreams > 0));
+    await stream.return(undefined);
+    await client.stop();
+    assert.equal(followed.name, accepting?.name);
+    await until(() => followed.openStreams === 0);
+  }
+});
+
 test('continues after a token, without gaps or duplicates', async () => {
   await using under = await startClient();
   const { client } = under;

@@ -10,6 +10,7 @@ import { type Backoff, jitteredBackoffMs } from '../resilience/backoff.ts';
 import type { Caller } from './caller.ts';
 import type { ClusterCalls } from './cluster-calls.ts';
 import { eventBatches } from './event-stream.ts';
+import { publishAffinity } from './node-directory.ts';
 import { NodeFailure } from './node-failure.ts';
 import { pause } from './pause.ts';
 import { failureAsError, mayRetryElsewhere } from './responses.ts';
@@ -41,9 +42,12 @@ export async function* followEvents<Event extends { readonly token: string }>(
   const { signal } = caller;
   try {
     let since = from;
+    // Only the first stream prefers the node that accepts the publishes, which may be unable to continue it.
+    let affinity: string | undefined = publishAffinity;
     while (!signal.aborted) {
       const { path } = encodeRequest('stream', { since, ...format.streamQuery });
-      const body = await openSomewhere(calls, caller, path, signal);
+      const body = await openSomewhere(calls, caller, path, signal, affinity);
+      affinity = undefined;
       const before = since;
       for await (const events of eventsIn(calls, body, format)) {
         since = events.at(-1)?.token ?? since;
@@ -63,6 +67,7 @@ export async function openSomewhere(
   caller: Caller,
   path: string,
   signal: AbortSignal,
+  affinity?: string,
 ): Promise<Readable> {
   const deadline = calls.clock.monotonicMs() + calls.requestTimeoutMs;
   for (let round = 0; ; round++) {
@@ -70,7 +75,7 @@ export async function openSomewhere(
     const pauseMs = jitteredBackoffMs(reconnects, round, calls.random);
     do {
       try {
-        return await calls.open(caller, path, tried, signal);
+        return await calls.open(caller, path, tried, signal, affinity);
       } catch (error) {
         if (!(error instanceof NodeFailure || error instanceof GrapevineError)) throw error;
         if (!mayRetryElsewhere(error, true) || calls.clock.monotonicMs() + pauseMs > deadline) {

@@ -25,6 +25,12 @@ const maxAttempts = 4;
 /** Shortest time in milliseconds between two questions to nodes that get no calls: longer than one can take. */
 const secondOpinionMs = 2_000;
 
+/**
+ * The affinity of publishes with keys, and of the feeds that wait for them. Other nodes then have no callers, and flush
+ * less often. BFFs of earlier releases use the same text.
+ */
+export const publishAffinity = 'keys';
+
 /** What decides among the nodes for a call. */
 export interface Choice extends Pick<CallOptions, 'affinity' | 'group' | 'prefers'> {
   readonly operation?: string;
