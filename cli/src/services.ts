@@ -10,8 +10,20 @@ declare const GRAPEVINE_PROGRAMS: string | undefined;
  */
 export const isInstalled = !import.meta.filename.endsWith('.ts');
 
+/**
+ * For the services that hold connections. When thousands of clients connect, V8 would grow its young generation to
+ * several times this size (in MiB), which takes more memory than the clients themselves.
+ */
+const smallYoungGeneration = '--max-semi-space-size=16';
+
+/** Returns the arguments with which Node runs a service. A size in the operator's `NODE_OPTIONS` has precedence. */
+export function nodeArgumentsOf(root: string, service: ServiceName, nodeOptions = ''): string[] {
+  const isLimited = (service === 'gateway' || service === 'bff-web') && !/semi.space/.test(nodeOptions);
+  return [...(isLimited ? [smallYoungGeneration] : []), entryPointOf(root, service)];
+}
+
 /** Returns the file that runs a service. Services are started as separate processes, never imported. */
-export function entryPointOf(root: string, service: ServiceName): string {
+function entryPointOf(root: string, service: ServiceName): string {
   const isConnector = service === 'webhooks' || service === 'bridge';
   return programOf(root, isConnector ? `connectors/src/${service}-main` : `${service}/src/main`);
 }

@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { CommandError } from '../command-error.ts';
 import type { Context } from '../context.ts';
 import { enterFolder } from '../files/enter-folder.ts';
-import { compileCacheOf, entryPointOf } from '../services.ts';
+import { compileCacheOf, nodeArgumentsOf } from '../services.ts';
 import type { ServiceName } from '../supervisor/plan.ts';
 
 const services: readonly { readonly name: string; readonly service: ServiceName; readonly description: string }[] = [
@@ -34,7 +34,7 @@ export function addServices(program: Command, context: Context): void {
       )
       .action(({ config }: { config?: string }) => {
         const configArguments = config === undefined ? [] : ['--config', enterFolder(config, context.host)];
-        become(context, [entryPointOf(context.root, service), ...configArguments]);
+        become(context, [...nodeArgumentsOf(context.root, service, context.host.env['NODE_OPTIONS']), ...configArguments]);
       });
   }
 }

@@ -6,7 +6,7 @@ import { SystemdNotifier } from '@grapevine/shared/process/systemd.ts';
 import type { Command } from 'commander';
 import { addDataDirOption, type DataDirOptions, dataDirOf } from '../calls/target.ts';
 import { type Context, stopSignal } from '../context.ts';
-import { compileCacheOf, entryPointOf } from '../services.ts';
+import { compileCacheOf, nodeArgumentsOf } from '../services.ts';
 import { childProcesses, defaultStopDeadlineMs } from '../supervisor/child.ts';
 import { jsonConsole, textConsole } from '../supervisor/cluster-console.ts';
 import { type ClusterObserver, runLocalCluster } from '../supervisor/local-cluster.ts';
@@ -101,7 +101,7 @@ function commandOf({ host, root }: Context, configFile: string | undefined) {
   const configArguments = configFile === undefined ? [] : ['--config', configFile];
   return (service: ServiceName): [string, ...string[]] => [
     host.execPath,
-    entryPointOf(root, service),
+    ...nodeArgumentsOf(root, service, host.env['NODE_OPTIONS']),
     ...configArguments,
   ];
 }
