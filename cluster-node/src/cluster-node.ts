@@ -294,7 +294,7 @@ export class ClusterNode implements NodeFacade, Stoppable {
   }
 
   /** Replaces the seeds after the registry has changed. */
-  useSeeds(seeds: readonly Address[]): void {
+  applySeeds(seeds: readonly Address[]): void {
     this.#step({ type: 'seeds', seeds });
   }
 

@@ -6,11 +6,11 @@ import { sizeOf } from '@grapevine/cluster-node/storage/store/head-record.ts';
 import { seqKey } from '@grapevine/cluster-node/storage/store/keys.ts';
 import { eraseEntries } from '@grapevine/cluster-node/storage/views/erasure.ts';
 import { OriginLog } from '../fixtures/origin-log.ts';
-import { type StoreTest, type StoreUnderTest, useStore } from './store-under-test.ts';
+import { runWithStore, type StoreTest, type StoreUnderTest } from './store-under-test.ts';
 
 export function describeLogMaintenance(name: string, open: () => Promise<StoreUnderTest>): void {
   const withStore = (what: string, run: StoreTest): void => {
-    test(what, () => useStore(open, run));
+    test(what, () => runWithStore(open, run));
   };
 
   describe(`LogStore.maintain: ${name}`, () => {

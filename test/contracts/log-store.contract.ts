@@ -11,12 +11,12 @@ import { inclusionProof, rootAt } from '@grapevine/shared/merkle/tree-reader.ts'
 import { verifyInclusion } from '@grapevine/shared/merkle/verify.ts';
 import fc from '../fixtures/fast-check.ts';
 import { OriginLog, startHlc, type TestMessage } from '../fixtures/origin-log.ts';
-import { type StoreTest, type StoreUnderTest, useStore } from './store-under-test.ts';
+import { runWithStore, type StoreTest, type StoreUnderTest } from './store-under-test.ts';
 import { ViewsModel } from './views-model.ts';
 
 export function describeLogStore(name: string, open: () => Promise<StoreUnderTest>): void {
   const withStore = (what: string, run: StoreTest): void => {
-    test(what, () => useStore(open, run));
+    test(what, () => runWithStore(open, run));
   };
 
   describe(`LogStore: ${name}`, () => {
@@ -325,7 +325,7 @@ export function describeLogStore(name: string, open: () => Promise<StoreUnderTes
         fc.asyncProperty(scenario, async ({ plan, seed }) => {
           const segments = build(plan);
           const model = new ViewsModel(segments);
-          await useStore(open, async (store, restart) => {
+          await runWithStore(open, async (store, restart) => {
             for (const group of interleave(segments, seed)) await store.log.commit(group);
             model.check(store.views);
             model.check((await restart()).views);

@@ -16,14 +16,14 @@ import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { createLogger } from '@grapevine/shared/telemetry/logging.ts';
 import fc from '../fixtures/fast-check.ts';
 import { OriginLog, type TestMessage } from '../fixtures/origin-log.ts';
-import { type StoreTest, type StoreUnderTest, useStore } from './store-under-test.ts';
+import { runWithStore, type StoreTest, type StoreUnderTest } from './store-under-test.ts';
 import { ViewsModel } from './views-model.ts';
 
 const startMs = 1_700_000_000_000;
 
 export function describeRetention(name: string, open: () => Promise<StoreUnderTest>): void {
   const withStore = (what: string, run: StoreTest): void => {
-    test(what, () => useStore(open, run));
+    test(what, () => runWithStore(open, run));
   };
 
   describe(`retention: ${name}`, () => {
@@ -166,7 +166,7 @@ export function describeRetention(name: string, open: () => Promise<StoreUnderTe
           const roll = () => dice.next().value ?? 0;
           const checked: CheckedSegment[][] = [];
           for (let i = 0; i < 2; i++) {
-            await useStore(open, async ({ log }, restart) => {
+            await runWithStore(open, async ({ log }, restart) => {
               const retention = new RetentionUnderTest(log, rules);
               for (const segment of shuffled(segments, roll)) {
                 await log.commit([segment]);

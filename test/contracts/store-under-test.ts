@@ -13,7 +13,7 @@ export interface StoreUnderTest {
 export type StoreTest = (store: StoreUnderTest, restart: () => Promise<StoreUnderTest>) => Promise<void>;
 
 /** Runs a test with a new store. */
-export async function useStore(open: () => Promise<StoreUnderTest>, run: StoreTest): Promise<void> {
+export async function runWithStore(open: () => Promise<StoreUnderTest>, run: StoreTest): Promise<void> {
   const store = await open();
   let current = store;
   try {

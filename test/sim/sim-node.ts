@@ -150,7 +150,7 @@ export class SimNode {
   /** The registry returns other seeds, to this process and to later ones. */
   changeSeeds(seeds: readonly number[]): void {
     this.seeds = seeds;
-    this.process?.useSeeds();
+    this.process?.applySeeds();
   }
 
   /** The data folder is lost: the next process starts as a new origin. Only while no process runs. */

@@ -159,7 +159,7 @@ export class SimProcess {
     this.#machine.loop.receive(bytes.length, () => this.#socket.deliver(bytes, addressOf(fromPort - firstPort)));
   }
 
-  useSeeds(): void {
+  applySeeds(): void {
     this.step({ type: 'seeds', seeds: this.#seeds() });
   }
 

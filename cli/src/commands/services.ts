@@ -34,7 +34,10 @@ export function addServices(program: Command, context: Context): void {
       )
       .action(({ config }: { config?: string }) => {
         const configArguments = config === undefined ? [] : ['--config', enterFolder(config, context.host)];
-        become(context, [...nodeArgumentsOf(context.root, service, context.host.env['NODE_OPTIONS']), ...configArguments]);
+        become(context, [
+          ...nodeArgumentsOf(context.root, service, context.host.env['NODE_OPTIONS']),
+          ...configArguments,
+        ]);
       });
   }
 }

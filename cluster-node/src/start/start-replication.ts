@@ -44,7 +44,7 @@ export function startReplication(startup: Startup, data: NodeData, network: Node
     maxBodyBytes: config.node.maxBodyBytes,
   });
   opened.defer(() => node.stop());
-  network.registry.onChange((seeds) => node.useSeeds(seeds));
+  network.registry.onChange((seeds) => node.applySeeds(seeds));
   node.events.on('committed', timeArrivals(metrics, systemClock, signer.origin));
   node.events.on('committed', reportClockDifferences(systemClock, logger));
   const { scrubber, forks } = node.integrity;

@@ -87,7 +87,7 @@ export async function useLibrary(grapevine: Grapevine, topic: string): Promise<v
 }
 
 /** Needs a new bff-web and at least one new node. */
-export async function usePresence(grapevine: Grapevine, topic: string): Promise<void> {
+export async function tryPresence(grapevine: Grapevine, topic: string): Promise<void> {
   const presence = await grapevine.presence(topic, { state: body });
   const signals = grapevine.signals(topic);
   await signals.ready;

@@ -19,10 +19,10 @@ import {
   publishAndRead,
   replicateAndErase,
   type Target,
+  tryPresence,
   untilBffsRespond,
   useGrpc,
   useLibrary,
-  usePresence,
   useWebSocket,
   workOnQueue,
 } from './features.ts';
@@ -108,7 +108,7 @@ export function testRollingUpgrade(release: Release, presenceErrors: readonly (s
       const code = presenceErrors[index];
       await check('presence', (topic) =>
         code === undefined
-          ? usePresence(libraries.new, topic)
+          ? tryPresence(libraries.new, topic)
           : assert.rejects(libraries.new.signal(topic, 1), { code }),
       );
       for (const [age, library] of Object.entries(libraries)) {

@@ -133,7 +133,7 @@ export class Gossip {
   }
 
   /** Replaces the seeds after the registry has changed. */
-  useSeeds(seeds: readonly Address[]): void {
+  applySeeds(seeds: readonly Address[]): void {
     this.#messageSender.seeds = seeds;
     this.#seedContacts.keep(seeds);
     this.#missingSeeds = seeds;

@@ -247,7 +247,7 @@ export class Replica {
         this.#diskFailure = undefined;
         break;
       case 'seeds':
-        this.#gossip.useSeeds(event.seeds);
+        this.#gossip.applySeeds(event.seeds);
         break;
       case 'streamed':
         this.#receiveStreamed(event, now);
