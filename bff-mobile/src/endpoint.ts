@@ -1,11 +1,11 @@
-import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
-import type { ClusterClient } from '@grapevine/shared/cluster-client/cluster-client.ts';
-import type { TopicChanges } from '@grapevine/shared/cluster-client/topic-changes.ts';
+import type { Caller } from '@grapevine/shared/bff/cluster-client/caller.ts';
+import type { ClusterClient } from '@grapevine/shared/bff/cluster-client/cluster-client.ts';
+import type { TopicChanges } from '@grapevine/shared/bff/cluster-client/streams/topic-changes.ts';
+import type { BffRequest } from '@grapevine/shared/bff/http/bff-server.ts';
+import type { Presence } from '@grapevine/shared/bff/presence/presence.ts';
+import type { Scope } from '@grapevine/shared/contracts/scopes.ts';
 import type { ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
-import type { BffRequest } from '@grapevine/shared/http/bff-server.ts';
-import type { Scope } from '@grapevine/shared/identity/scopes.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
-import type { Presence } from '@grapevine/shared/presence/presence.ts';
 import type { z } from 'zod';
 import type { Reply } from './reply.ts';
 import type { UnchangedPages } from './unchanged-pages.ts';

@@ -1,9 +1,9 @@
 /** Starts the service for tests, with a cluster of in-memory nodes. */
 
-import type { Feeds } from '@grapevine/shared/cluster-client/feeds/feeds.ts';
+import type { Feeds } from '@grapevine/shared/bff/cluster-client/feeds/feeds.ts';
+import type { GrantedScope } from '@grapevine/shared/contracts/scopes.ts';
 import { listen } from '@grapevine/shared/http/listen.ts';
 import type { Identity } from '@grapevine/shared/identity/identity.ts';
-import type { GrantedScope } from '@grapevine/shared/identity/scopes.ts';
 import { startBffParts } from '@grapevine/test/fixtures/bff-parts.ts';
 import type { FakeCluster } from '@grapevine/test/fixtures/fake-node.ts';
 import { createMobileServer } from './server.ts';

@@ -1,7 +1,7 @@
 import type { ServerResponse } from 'node:http';
 import { constants } from 'node:zlib';
-import type { BffRequest } from '@grapevine/shared/http/bff-server.ts';
-import { clientHas, etagOf } from '@grapevine/shared/http/etag.ts';
+import type { BffRequest } from '@grapevine/shared/bff/http/bff-server.ts';
+import { clientHas, etagOf } from '@grapevine/shared/bff/http/etag.ts';
 import compression from 'compression';
 import type { Request, Response } from 'express';
 import { clientCacheHeaders } from './cache-headers.ts';

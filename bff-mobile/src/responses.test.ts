@@ -3,7 +3,7 @@ import { type IncomingMessage, request } from 'node:http';
 import { buffer } from 'node:stream/consumers';
 import { after, before, describe, test } from 'node:test';
 import { brotliDecompressSync, gunzipSync } from 'node:zlib';
-import type { GrantedScope } from '@grapevine/shared/identity/scopes.ts';
+import type { GrantedScope } from '@grapevine/shared/contracts/scopes.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { type MobileUnderTest, post, startMobile } from './mobile.fixture.ts';
 

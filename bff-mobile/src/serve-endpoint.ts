@@ -1,10 +1,10 @@
 import { parse as parseQuery } from 'node:querystring';
-import type { Middleware } from '@grapevine/shared/http/bff-server.ts';
+import type { Middleware } from '@grapevine/shared/bff/http/bff-server.ts';
+import { deadlineOf } from '@grapevine/shared/bff/http/time-left.ts';
+import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import { closeSignal } from '@grapevine/shared/http/close-signal.ts';
-import { parseInput } from '@grapevine/shared/http/parse.ts';
 import { requestIdOf } from '@grapevine/shared/http/problem-handler.ts';
 import { readJson } from '@grapevine/shared/http/read-json.ts';
-import { deadlineOf } from '@grapevine/shared/http/time-left.ts';
 import { type IdentityVerifier, requireScope } from '@grapevine/shared/identity/identity.ts';
 import { verifyGateway } from '@grapevine/shared/identity/verify-gateway.ts';
 import { z } from 'zod';

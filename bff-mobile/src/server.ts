@@ -1,10 +1,15 @@
 import type { Server, ServerResponse } from 'node:http';
+import {
+  type BffRequest,
+  createBffServer,
+  type Middleware,
+  unknownPath,
+} from '@grapevine/shared/bff/http/bff-server.ts';
+import { type GatewayEndpointPorts, gatewayEndpoints } from '@grapevine/shared/bff/http/gateway-endpoints.ts';
+import { observeRequests, type RequestObservers } from '@grapevine/shared/bff/http/observe-requests.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { type BffRequest, createBffServer, type Middleware, unknownPath } from '@grapevine/shared/http/bff-server.ts';
-import { type GatewayEndpointPorts, gatewayEndpoints } from '@grapevine/shared/http/gateway-endpoints.ts';
-import { bffProbes } from '@grapevine/shared/http/health.ts';
 import type { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
-import { observeRequests, type RequestObservers } from '@grapevine/shared/http/observe-requests.ts';
+import { bffProbes } from '@grapevine/shared/service/health.ts';
 import { traceRequests } from '@grapevine/shared/telemetry/tracing/trace-requests.ts';
 import type { Tracing } from '@grapevine/shared/telemetry/tracing/tracing.ts';
 import { type NextFunction, Router } from 'express';

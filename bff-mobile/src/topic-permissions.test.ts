@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
+import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { endpoints } from './endpoints.ts';
 import { type MobileUnderTest, post, startMobile } from './mobile.fixture.ts';
 

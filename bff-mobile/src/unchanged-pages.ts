@@ -1,7 +1,7 @@
-import type { TopicChanges, TopicState } from '@grapevine/shared/cluster-client/topic-changes.ts';
-import { covers, decodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
-import type { BffRequest } from '@grapevine/shared/http/bff-server.ts';
-import { clientHas } from '@grapevine/shared/http/etag.ts';
+import type { TopicChanges, TopicState } from '@grapevine/shared/bff/cluster-client/streams/topic-changes.ts';
+import type { BffRequest } from '@grapevine/shared/bff/http/bff-server.ts';
+import { clientHas } from '@grapevine/shared/bff/http/etag.ts';
+import { covers, decodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import type { Identity } from '@grapevine/shared/identity/identity.ts';
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import { LRUCache } from 'lru-cache';

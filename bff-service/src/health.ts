@@ -1,7 +1,7 @@
 import type { ServiceImpl } from '@connectrpc/connect';
-import type { ClusterClient } from '@grapevine/shared/cluster-client/cluster-client.ts';
-import { pause } from '@grapevine/shared/cluster-client/pause.ts';
+import type { ClusterClient } from '@grapevine/shared/bff/cluster-client/cluster-client.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { pause } from '@grapevine/shared/resilience/pause.ts';
 import { type Health, HealthCheckResponse_ServingStatus as Status } from './generated/grpc/health/v1/health_pb.ts';
 
 /** Milliseconds between two checks for each watching client. */

@@ -1,9 +1,9 @@
+import { openBff } from '@grapevine/shared/bff/open-bff.ts';
 import type { Config } from '@grapevine/shared/config/schema.ts';
 import { streamKeepAliveMs } from '@grapevine/shared/contracts/node-api.ts';
 import { listen } from '@grapevine/shared/http/listen.ts';
 import { systemRandom } from '@grapevine/shared/ports/random.ts';
-import { openBff } from '@grapevine/shared/process/open-bff.ts';
-import type { StartedService } from '@grapevine/shared/process/run-service.ts';
+import type { StartedService } from '@grapevine/shared/service/run-service.ts';
 import type { Logger } from 'pino';
 import { createRpcServer } from './server.ts';
 

@@ -1,12 +1,12 @@
 import { fileURLToPath } from 'node:url';
-import { linkHeader } from '@grapevine/shared/contracts/link.ts';
-import { createBffServer } from '@grapevine/shared/http/bff-server.ts';
-import { gatewayEndpoints } from '@grapevine/shared/http/gateway-endpoints.ts';
-import { bffProbes } from '@grapevine/shared/http/health.ts';
+import { createBffServer } from '@grapevine/shared/bff/http/bff-server.ts';
+import { gatewayEndpoints } from '@grapevine/shared/bff/http/gateway-endpoints.ts';
+import { observeRequests, type RequestObservers } from '@grapevine/shared/bff/http/observe-requests.ts';
+import { linkHeader } from '@grapevine/shared/contracts/edge/link.ts';
 import { type ListeningServer, listen } from '@grapevine/shared/http/listen.ts';
 import type { MutualTls } from '@grapevine/shared/http/mutual-tls.ts';
-import { observeRequests, type RequestObservers } from '@grapevine/shared/http/observe-requests.ts';
 import type { IdentityVerifier } from '@grapevine/shared/identity/identity.ts';
+import { bffProbes } from '@grapevine/shared/service/health.ts';
 import { traceRequests } from '@grapevine/shared/telemetry/tracing/trace-requests.ts';
 import type { Tracing } from '@grapevine/shared/telemetry/tracing/tracing.ts';
 import express, { type RequestHandler, Router } from 'express';

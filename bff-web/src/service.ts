@@ -1,6 +1,6 @@
+import { openBff } from '@grapevine/shared/bff/open-bff.ts';
 import type { Config } from '@grapevine/shared/config/schema.ts';
-import { openBff } from '@grapevine/shared/process/open-bff.ts';
-import type { StartedService } from '@grapevine/shared/process/run-service.ts';
+import type { StartedService } from '@grapevine/shared/service/run-service.ts';
 import type { Logger } from 'pino';
 import { FigureRing } from './history/figures.ts';
 import { GatewayMetrics } from './history/gateway-metrics.ts';

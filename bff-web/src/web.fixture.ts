@@ -1,18 +1,18 @@
 /** Starts the service for tests, with a cluster of in-memory nodes. */
 
-import { timeCalls } from '@grapevine/shared/cluster-client/call-metrics.ts';
-import type { TopicChanges } from '@grapevine/shared/cluster-client/topic-changes.ts';
+import { timeCalls } from '@grapevine/shared/bff/cluster-client/nodes/call-metrics.ts';
+import type { TopicChanges } from '@grapevine/shared/bff/cluster-client/streams/topic-changes.ts';
+import { FairClusterClient } from '@grapevine/shared/bff/shares/fair-cluster-client.ts';
+import { Shares } from '@grapevine/shared/bff/shares/shares.ts';
 import { type Config, configSchema } from '@grapevine/shared/config/schema.ts';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
+import { scopes } from '@grapevine/shared/contracts/scopes.ts';
 import { type Identity, IdentitySigner, IdentityVerifier } from '@grapevine/shared/identity/identity.ts';
 import { fixedKey } from '@grapevine/shared/identity/identity-keys.fixture.ts';
-import { scopes } from '@grapevine/shared/identity/scopes.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
-import { FairClusterClient } from '@grapevine/shared/shares/fair-cluster-client.ts';
+import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { LimitedPrincipals } from '@grapevine/shared/shares/limited-principals.ts';
-import { Shares } from '@grapevine/shared/shares/shares.ts';
-import { createLogger } from '@grapevine/shared/telemetry/logging.ts';
 import { createMetrics } from '@grapevine/shared/telemetry/metrics.ts';
 import { presenceOf } from '@grapevine/test/fixtures/bff-parts.ts';
 import { type FakeCluster, startFakeCluster } from '@grapevine/test/fixtures/fake-node.ts';

@@ -1,4 +1,4 @@
-import type { Draft } from '@grapevine/shared/contracts/message.ts';
+import type { Draft } from '@grapevine/shared/contracts/messages/message.ts';
 import type { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { EntryDraft } from './replication/core/entry-draft.ts';
 

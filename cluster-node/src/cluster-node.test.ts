@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { afterEach, describe, it } from 'node:test';
 import { setImmediate as eventLoopRound } from 'node:timers/promises';
-import { setSchemaRequestSchema } from '@grapevine/shared/contracts/message-schema.ts';
-import { type PublishRequestInput, publishRequestSchema } from '@grapevine/shared/contracts/publish.ts';
+import { setSchemaRequestSchema } from '@grapevine/shared/contracts/messages/message-schema.ts';
+import { type PublishRequestInput, publishRequestSchema } from '@grapevine/shared/contracts/messages/publish.ts';
 import type { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
-import { createLogger } from '@grapevine/shared/telemetry/logging.ts';
+import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { eraseHandler } from './api/messages/erase-handler.ts';
 import { ClusterNode } from './cluster-node.ts';

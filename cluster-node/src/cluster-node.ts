@@ -1,7 +1,10 @@
 import { EventEmitter } from 'node:events';
-import type { Checkpoint, FullStatement } from '@grapevine/shared/contracts/audit.ts';
-import { encodeToken, type Vector } from '@grapevine/shared/contracts/consistency-token.ts';
-import type { MissingLog } from '@grapevine/shared/contracts/forget.ts';
+import type { Checkpoint, FullStatement } from '@grapevine/shared/contracts/cluster/audit.ts';
+import type { MissingLog } from '@grapevine/shared/contracts/cluster/forget.ts';
+import type { DiskUsage } from '@grapevine/shared/contracts/cluster/node-space.ts';
+import type { RepairReport, RepairRequest } from '@grapevine/shared/contracts/cluster/repair.ts';
+import { signStatement } from '@grapevine/shared/contracts/cluster/statement.ts';
+import type { PublishRequest } from '@grapevine/shared/contracts/messages/publish.ts';
 import type {
   CatchUp,
   Fork,
@@ -10,13 +13,10 @@ import type {
   MembersResponse,
   RootResponse,
 } from '@grapevine/shared/contracts/node-api.ts';
-import type { DiskUsage } from '@grapevine/shared/contracts/node-space.ts';
-import type { PublishRequest } from '@grapevine/shared/contracts/publish.ts';
-import type { RepairReport, RepairRequest } from '@grapevine/shared/contracts/repair.ts';
+import { encodeToken, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { toHex } from '@grapevine/shared/log/bytes.ts';
 import type { Head, SignedHead } from '@grapevine/shared/log/head.ts';
-import { signStatement } from '@grapevine/shared/log/statement.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import { release } from '@grapevine/shared/process/release.ts';

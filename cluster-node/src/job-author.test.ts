@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { redriveKey } from '@grapevine/shared/contracts/queue-headers.ts';
+import { redriveKey } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
 import { withoutFalseAuthor } from './job-author.ts';
 import { nodeTreeHash } from './replication/crypto/node-tree-hash.ts';

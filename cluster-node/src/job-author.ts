@@ -1,5 +1,5 @@
-import type { Draft } from '@grapevine/shared/contracts/message.ts';
-import { jobAuthorHeader, jobAuthorOf, redrivenLetterId } from '@grapevine/shared/contracts/queue-headers.ts';
+import type { Draft } from '@grapevine/shared/contracts/messages/message.ts';
+import { jobAuthorHeader, jobAuthorOf, redrivenLetterId } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Bodies } from './storage/archive/bodies.ts';
 import type { Views } from './storage/views/views.ts';

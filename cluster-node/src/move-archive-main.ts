@@ -4,7 +4,7 @@
  */
 import { parseArgs } from 'node:util';
 import { archive as archiveSchema } from '@grapevine/shared/config/archive-schema.ts';
-import type { MoveReport } from '@grapevine/shared/contracts/archive-move.ts';
+import type { MoveReport } from '@grapevine/shared/contracts/cluster/archive-move.ts';
 import { moveToS3 } from './storage/archive/move-to-s3.ts';
 import { openNatsArchive } from './storage/archive/open-archive.ts';
 import { S3Bucket } from './storage/archive/s3-bucket.ts';

@@ -1,6 +1,7 @@
-import type { Checkpoint, FullStatement } from '@grapevine/shared/contracts/audit.ts';
-import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
-import type { MissingLog } from '@grapevine/shared/contracts/forget.ts';
+import type { Checkpoint, FullStatement } from '@grapevine/shared/contracts/cluster/audit.ts';
+import type { MissingLog } from '@grapevine/shared/contracts/cluster/forget.ts';
+import type { RepairReport, RepairRequest } from '@grapevine/shared/contracts/cluster/repair.ts';
+import type { PublishRequest } from '@grapevine/shared/contracts/messages/publish.ts';
 import type {
   Fork,
   HeadsResponse,
@@ -8,8 +9,7 @@ import type {
   MembersResponse,
   RootResponse,
 } from '@grapevine/shared/contracts/node-api.ts';
-import type { PublishRequest } from '@grapevine/shared/contracts/publish.ts';
-import type { RepairReport, RepairRequest } from '@grapevine/shared/contracts/repair.ts';
+import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import type { Head, SignedHead } from '@grapevine/shared/log/head.ts';
 import type { MessageSchemas } from './message-schemas/message-schemas.ts';
 import type { PublishOutcome, WriteConcern } from './publisher.ts';

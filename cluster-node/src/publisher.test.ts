@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { publishRequestSchema } from '@grapevine/shared/contracts/publish.ts';
+import { publishRequestSchema } from '@grapevine/shared/contracts/messages/publish.ts';
 import { Publisher } from './publisher.ts';
 
 /** A publisher whose replica stores everything at once. `steps` has the bodies that reached the replica together. */

@@ -1,6 +1,6 @@
-import { encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
-import type { Draft } from '@grapevine/shared/contracts/message.ts';
-import type { PublishRequest, PublishResult } from '@grapevine/shared/contracts/publish.ts';
+import type { Draft } from '@grapevine/shared/contracts/messages/message.ts';
+import type { PublishRequest, PublishResult } from '@grapevine/shared/contracts/messages/publish.ts';
+import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { requirePublishable } from '@grapevine/shared/log/entry.ts';
 import { hlcFromHex, hlcToHex } from '@grapevine/shared/log/hlc.ts';

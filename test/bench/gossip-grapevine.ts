@@ -20,7 +20,7 @@ import { localBodies } from '@grapevine/cluster-node/storage/archive/bodies.ts';
 import { MemoryLogStore } from '@grapevine/cluster-node/storage/views/memory-log-store.fixture.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { systemRandom } from '@grapevine/shared/ports/random.ts';
-import { createLogger } from '@grapevine/shared/telemetry/logging.ts';
+import { createLogger } from '@grapevine/shared/process/logging.ts';
 import type { Received, Swarm } from './gossip-worker.ts';
 
 /** The default of the configuration. */

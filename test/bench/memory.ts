@@ -1,9 +1,9 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { encodeCursor } from '@grapevine/shared/contracts/cursor.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { messagesResponseSchema, syncResponseSchema } from '@grapevine/shared/contracts/node-api.ts';
+import { encodeCursor } from '@grapevine/shared/contracts/positions/cursor.ts';
 import type { NodeApi } from '../e2e/node-api.ts';
 import { NodeFamily } from '../e2e/node-process.ts';
 import { freeBasePort } from '../fixtures/free-base-port.ts';

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { nodeTreeHash } from '@grapevine/cluster-node/replication/crypto/node-tree-hash.ts';
 import type { CheckedSegment } from '@grapevine/cluster-node/storage/store/log-store.ts';
 import { MemoryLogStore } from '@grapevine/cluster-node/storage/views/memory-log-store.fixture.ts';
-import { decodeToken, encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
+import { decodeToken, encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import type { Entry } from '@grapevine/shared/log/entry.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import fc from '../fixtures/fast-check.ts';

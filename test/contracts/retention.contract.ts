@@ -8,12 +8,12 @@ import { RetentionRules } from '@grapevine/cluster-node/storage/retention/rules.
 import type { CheckedSegment, LogStore } from '@grapevine/cluster-node/storage/store/log-store.ts';
 import { MemoryLogStore } from '@grapevine/cluster-node/storage/views/memory-log-store.fixture.ts';
 import type { RetentionRule } from '@grapevine/shared/config/schema.ts';
-import { toHex } from '@grapevine/shared/log/bytes.ts';
+import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { packHlc } from '@grapevine/shared/log/hlc.ts';
 import { inclusionProof, rootAt } from '@grapevine/shared/merkle/tree-reader.ts';
 import { verifyInclusion } from '@grapevine/shared/merkle/verify.ts';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
-import { createLogger } from '@grapevine/shared/telemetry/logging.ts';
+import { createLogger } from '@grapevine/shared/process/logging.ts';
 import fc from '../fixtures/fast-check.ts';
 import { OriginLog, type TestMessage } from '../fixtures/origin-log.ts';
 import { runWithStore, type StoreTest, type StoreUnderTest } from './store-under-test.ts';

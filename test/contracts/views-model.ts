@@ -5,9 +5,9 @@ import type { MessageFilter } from '@grapevine/cluster-node/storage/views/messag
 import { type ReadableViews, readableViews } from '@grapevine/cluster-node/storage/views/readable-views.ts';
 import type { StoredEntry } from '@grapevine/cluster-node/storage/views/stored-entry.ts';
 import type { Page, PageQuery, Views } from '@grapevine/cluster-node/storage/views/views.ts';
-import type { TopicPosition } from '@grapevine/shared/contracts/cursor.ts';
+import type { TopicPosition } from '@grapevine/shared/contracts/positions/cursor.ts';
+import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { everyTopic, TopicAccess } from '@grapevine/shared/identity/topic-access.ts';
-import { toHex } from '@grapevine/shared/log/bytes.ts';
 import { hlcMs, hlcToHex } from '@grapevine/shared/log/hlc.ts';
 
 interface ModelMessage {

@@ -1,11 +1,15 @@
 /** The nodes' internal API: the state of each single replica, while the public APIs would use any of them. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { parseEventStream } from '@grapevine/shared/cluster-client/event-stream.ts';
-import { encodeCursor } from '@grapevine/shared/contracts/cursor.ts';
+import { parseEventStream } from '@grapevine/shared/bff/cluster-client/streams/event-stream.ts';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
-import { type Message, messageSchema } from '@grapevine/shared/contracts/message.ts';
+import { type Message, messageSchema } from '@grapevine/shared/contracts/messages/message.ts';
+import {
+  type PublishRequestInput,
+  type PublishResponse,
+  publishResponseSchema,
+} from '@grapevine/shared/contracts/messages/publish.ts';
 import {
   type Fork,
   forksResponseSchema,
@@ -18,13 +22,9 @@ import {
   type Topic,
   topicsResponseSchema,
 } from '@grapevine/shared/contracts/node-api.ts';
-import {
-  type PublishRequestInput,
-  type PublishResponse,
-  publishResponseSchema,
-} from '@grapevine/shared/contracts/publish.ts';
+import { encodeCursor } from '@grapevine/shared/contracts/positions/cursor.ts';
+import type { Scope } from '@grapevine/shared/contracts/scopes.ts';
 import { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
-import type { Scope } from '@grapevine/shared/identity/scopes.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { z } from 'zod';
 import { readIdentityKey } from '../fixtures/key-files.ts';

@@ -7,7 +7,7 @@ import { keyRingOf } from '@grapevine/cluster-node/replication/wire/key-ring.fix
 import type { NodeMessage } from '@grapevine/cluster-node/replication/wire/messages.ts';
 import { Opener, Sealer } from '@grapevine/cluster-node/replication/wire/seal.ts';
 import { checkSegmentContent, decodeSegment } from '@grapevine/cluster-node/replication/wire/segment.ts';
-import { DecodeError } from '@grapevine/shared/log/decode-error.ts';
+import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import fc from '../fixtures/fast-check.ts';
 import { messages } from './arbitrary-messages.ts';

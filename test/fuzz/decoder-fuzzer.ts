@@ -9,11 +9,11 @@ import {
   recordsIn,
   sealRecord,
 } from '@grapevine/cluster-node/storage/store/journal-format.ts';
-import { decodeToken, encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
-import { decodeCursor, encodeCursor } from '@grapevine/shared/contracts/cursor.ts';
-import { decodeWatermarks, encodeWatermarks, logKey } from '@grapevine/shared/contracts/watermarks.ts';
+import { decodeToken, encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import { decodeCursor, encodeCursor } from '@grapevine/shared/contracts/positions/cursor.ts';
+import { decodeWatermarks, encodeWatermarks, logKey } from '@grapevine/shared/contracts/positions/watermarks.ts';
+import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { DecodeError } from '@grapevine/shared/log/decode-error.ts';
 import { decodeEntry, encodeEntry } from '@grapevine/shared/log/entry.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import fc from '../fixtures/fast-check.ts';

@@ -6,7 +6,7 @@ import {
   startRunningGateway,
   type TokenOptions,
 } from '@grapevine/gateway/testing/running-gateway.ts';
-import { problemSchema } from '@grapevine/shared/errors/problem.ts';
+import { problemSchema } from '@grapevine/shared/contracts/problem.ts';
 import { SignJWT, UnsecuredJWT } from 'jose';
 
 let gateway: RunningGateway;

@@ -11,7 +11,7 @@ import { noRevocations } from '@grapevine/gateway/auth/revocations.ts';
 import { startRecordingUpstream } from '@grapevine/gateway/testing/recording-upstream.ts';
 import { hmacKey, type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { configSchema } from '@grapevine/shared/config/schema.ts';
-import { gatewayPaths, latestMs } from '@grapevine/shared/contracts/revocation.ts';
+import { gatewayPaths, latestMs } from '@grapevine/shared/contracts/edge/revocation.ts';
 import { makeApiKey } from '@grapevine/shared/identity/api-key.ts';
 import { IdentityVerifier } from '@grapevine/shared/identity/identity.ts';
 import { fixedKey } from '@grapevine/shared/identity/identity-keys.fixture.ts';

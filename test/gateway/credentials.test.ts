@@ -6,7 +6,7 @@ import { after, before, beforeEach, describe, test } from 'node:test';
 import { type OpenCredentials, openCredentials } from '@grapevine/gateway/auth/open-credentials.ts';
 import { hmacKey, type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { configSchema } from '@grapevine/shared/config/schema.ts';
-import { problemSchema } from '@grapevine/shared/errors/problem.ts';
+import { problemSchema } from '@grapevine/shared/contracts/problem.ts';
 import { makeApiKey } from '@grapevine/shared/identity/api-key.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { systemRandom } from '@grapevine/shared/ports/random.ts';

@@ -6,7 +6,7 @@ import { readyPorts, startWorkers } from '@grapevine/gateway/testing/gateway-pro
 import { startRecordingUpstream } from '@grapevine/gateway/testing/recording-upstream.ts';
 import { signWithHmac, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { configSchema } from '@grapevine/shared/config/schema.ts';
-import { gatewayPaths, latestMs } from '@grapevine/shared/contracts/revocation.ts';
+import { gatewayPaths, latestMs } from '@grapevine/shared/contracts/edge/revocation.ts';
 import { lastingPort } from '../fixtures/lasting-port.ts';
 import { temporaryFolder } from '../fixtures/temporary-folder.ts';
 import { until } from '../fixtures/until.ts';

@@ -3,7 +3,7 @@ import { describe, test } from 'node:test';
 import { clientAddress } from '@grapevine/gateway/limits/client-address.ts';
 import { startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
 import { configSchema } from '@grapevine/shared/config/schema.ts';
-import { problemSchema } from '@grapevine/shared/errors/problem.ts';
+import { problemSchema } from '@grapevine/shared/contracts/problem.ts';
 import { AddressList } from '@grapevine/shared/http/address-list.ts';
 import { until } from '../fixtures/until.ts';
 

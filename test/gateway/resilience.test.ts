@@ -6,8 +6,8 @@ import {
   startRecordingUpstream,
 } from '@grapevine/gateway/testing/recording-upstream.ts';
 import { type RunningGateway, startRunningGateway } from '@grapevine/gateway/testing/running-gateway.ts';
+import { errorHeaders } from '@grapevine/shared/contracts/problem.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { errorHeaders } from '@grapevine/shared/errors/problem.ts';
 import { lastingPort } from '../fixtures/lasting-port.ts';
 import { until } from '../fixtures/until.ts';
 

@@ -11,7 +11,7 @@ import { keyRingOf } from '@grapevine/cluster-node/replication/wire/key-ring.fix
 import { everyOrigin, type NodeMessage } from '@grapevine/cluster-node/replication/wire/messages.ts';
 import { Opener, Sealer } from '@grapevine/cluster-node/replication/wire/seal.ts';
 import { encodeFrames, FrameDecoder } from '@grapevine/cluster-node/replication/wire/segment-frames.ts';
-import { fromHex, toHex } from '@grapevine/shared/log/bytes.ts';
+import { fromHex, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { z } from 'zod';
 
 const hex = z.string().regex(/^([0-9a-f]{2})+$/);

@@ -29,7 +29,7 @@ import { putQuarantined } from '@grapevine/cluster-node/storage/store/quarantine
 import { MemoryLogStore } from '@grapevine/cluster-node/storage/views/memory-log-store.fixture.ts';
 import { allRecords } from '@grapevine/cluster-node/storage/views/state-records.ts';
 import type { Fork } from '@grapevine/shared/contracts/node-api.ts';
-import { toHex } from '@grapevine/shared/log/bytes.ts';
+import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { z } from 'zod';
 import { OriginLog, startHlc } from '../fixtures/origin-log.ts';
 

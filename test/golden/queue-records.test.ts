@@ -5,9 +5,9 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { describe, it } from 'node:test';
-import { decodeRecord, encodeRecord } from '@grapevine/cluster-node/queues/core/record-bytes.ts';
-import { noReplay, type QueueRecord } from '@grapevine/cluster-node/queues/core/records.ts';
-import { decodeResult, encodeResult } from '@grapevine/cluster-node/queues/core/result-bytes.ts';
+import { decodeRecord, encodeRecord } from '@grapevine/cluster-node/queues/core/records/record-bytes.ts';
+import { noReplay, type QueueRecord } from '@grapevine/cluster-node/queues/core/records/records.ts';
+import { decodeResult, encodeResult } from '@grapevine/cluster-node/queues/core/records/result-bytes.ts';
 
 const a = 'aa'.repeat(16);
 const b = 'bb'.repeat(16);

@@ -5,7 +5,7 @@ import { RetentionRules } from '@grapevine/cluster-node/storage/retention/rules.
 import type { LogStore } from '@grapevine/cluster-node/storage/store/log-store.ts';
 import type { IndexedLogStore } from '@grapevine/cluster-node/storage/views/indexed-log-store.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
-import { createLogger } from '@grapevine/shared/telemetry/logging.ts';
+import { createLogger } from '@grapevine/shared/process/logging.ts';
 import type { Pruning } from '../../cluster-node/src/storage/pruning/pruning.ts';
 import type { Settings } from './plan/plan.ts';
 

@@ -14,7 +14,7 @@ import type { LogStore } from '@grapevine/cluster-node/storage/store/log-store.t
 import { endRecord } from '@grapevine/cluster-node/storage/views/ended-repetitions.ts';
 import type { IndexedLogStore } from '@grapevine/cluster-node/storage/views/indexed-log-store.ts';
 import { erasureRecord, withCopies } from '@grapevine/cluster-node/storage/views/requested-erasures.ts';
-import type { PublishRequest } from '@grapevine/shared/contracts/publish.ts';
+import type { PublishRequest } from '@grapevine/shared/contracts/messages/publish.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';

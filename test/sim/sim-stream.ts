@@ -1,6 +1,6 @@
 import type { ReplicaEffect, ReplicaEvent } from '@grapevine/cluster-node/replication/core/events.ts';
 import { decodeSegment, type Segment, segmentHeadSize } from '@grapevine/cluster-node/replication/wire/segment.ts';
-import { DecodeError } from '@grapevine/shared/log/decode-error.ts';
+import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { SituationCounts } from './check/situations.ts';
 import type { SimNode } from './sim-node.ts';

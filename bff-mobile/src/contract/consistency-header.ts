@@ -1,10 +1,10 @@
 /** The consistency header, with which clients read their own writes. */
 import type { IncomingMessage } from 'node:http';
-import { decodeToken, joinTokens } from '@grapevine/shared/contracts/consistency-token.ts';
-import { expected } from '@grapevine/shared/contracts/expected.ts';
 import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
-import { tokenSchema } from '@grapevine/shared/contracts/identifiers.ts';
-import { parseInput } from '@grapevine/shared/http/parse.ts';
+import { expected } from '@grapevine/shared/contracts/input/expected.ts';
+import { tokenSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
+import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
+import { decodeToken, joinTokens } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import type { Parameter } from '../endpoint.ts';
 
 /**

@@ -1,8 +1,9 @@
 /** Parts of requests that several endpoints have. */
-import { maxCursorLength } from '@grapevine/shared/contracts/cursor.ts';
+
+import { wholeNumber } from '@grapevine/shared/contracts/input/whole-number.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
-import { topicNameSchema } from '@grapevine/shared/contracts/topic-name.ts';
-import { wholeNumber } from '@grapevine/shared/contracts/whole-number.ts';
+import { topicNameSchema } from '@grapevine/shared/contracts/messages/topic-name.ts';
+import { maxCursorLength } from '@grapevine/shared/contracts/positions/cursor.ts';
 import { z } from 'zod';
 import type { Parameter } from '../endpoint.ts';
 

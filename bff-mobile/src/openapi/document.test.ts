@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { after, before, test } from 'node:test';
+import { scopes } from '@grapevine/shared/contracts/scopes.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { scopes } from '@grapevine/shared/identity/scopes.ts';
 import { commonErrors } from '../contract/errors.ts';
 import type { Endpoint } from '../endpoint.ts';
 import { endpoints } from '../endpoints.ts';

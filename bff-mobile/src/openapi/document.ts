@@ -1,5 +1,5 @@
+import { problemContentType, problemSchema } from '@grapevine/shared/contracts/problem.ts';
 import { catalogue, type ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
-import { problemContentType, problemSchema } from '@grapevine/shared/errors/problem.ts';
 import { z } from 'zod';
 import { commonErrors } from '../contract/errors.ts';
 import { type Endpoint, type ResponseDescription, responseHeaders } from '../endpoint.ts';

@@ -1,4 +1,10 @@
-import { auditNodes, checkpointOf, headsPage, prefixProof } from '@grapevine/shared/cluster-client/audit-calls.ts';
+import {
+  auditNodes,
+  checkpointOf,
+  headsPage,
+  prefixProof,
+} from '@grapevine/shared/bff/cluster-client/operators/audit-calls.ts';
+import type { BffRequest } from '@grapevine/shared/bff/http/bff-server.ts';
 import {
   auditNodeSchema,
   auditScopes,
@@ -7,14 +13,13 @@ import {
   type LogRequest,
   logRequestSchema,
   prefixProofSchema,
-} from '@grapevine/shared/contracts/audit.ts';
-import { originSchema } from '@grapevine/shared/contracts/identifiers.ts';
+} from '@grapevine/shared/contracts/cluster/audit.ts';
+import { nodeNameSchema } from '@grapevine/shared/contracts/cluster/repair.ts';
+import { originSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
+import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
+import { sizeParameter } from '@grapevine/shared/contracts/input/query-parameters.ts';
+import { wholeNumber } from '@grapevine/shared/contracts/input/whole-number.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
-import { sizeParameter } from '@grapevine/shared/contracts/query-parameters.ts';
-import { nodeNameSchema } from '@grapevine/shared/contracts/repair.ts';
-import { wholeNumber } from '@grapevine/shared/contracts/whole-number.ts';
-import type { BffRequest } from '@grapevine/shared/http/bff-server.ts';
-import { parseInput } from '@grapevine/shared/http/parse.ts';
 import { z } from 'zod';
 import { ifNoneMatch } from '../contract/requests.ts';
 import { content, endpoint, type Parameter } from '../endpoint.ts';

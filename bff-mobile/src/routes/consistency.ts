@@ -1,5 +1,5 @@
-import { consistencyReport } from '@grapevine/shared/cluster-client/consistency-report.ts';
-import { hashSchema, originSchema } from '@grapevine/shared/contracts/identifiers.ts';
+import { consistencyReport } from '@grapevine/shared/bff/cluster-client/operators/consistency-report.ts';
+import { hashSchema, originSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { memberStateSchema } from '@grapevine/shared/contracts/node-api.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { z } from 'zod';

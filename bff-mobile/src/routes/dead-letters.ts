@@ -4,8 +4,8 @@ import {
   listDeadLetters,
   redrive,
   redriveOne,
-} from '@grapevine/shared/cluster-client/dead-letters.ts';
-import { hashSchema } from '@grapevine/shared/contracts/identifiers.ts';
+} from '@grapevine/shared/bff/cluster-client/queues/dead-letters.ts';
+import { hashSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import type { ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
 import { z } from 'zod';

@@ -1,5 +1,5 @@
 import { limits } from '@grapevine/shared/contracts/limits.ts';
-import { messageCountSchema, requirePosition } from '@grapevine/shared/contracts/message-count.ts';
+import { messageCountSchema, requirePosition } from '@grapevine/shared/contracts/messages/message-count.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { z } from 'zod';
 import { clientTokenSchema, requiredConsistency, tokenParameter } from '../contract/consistency-header.ts';

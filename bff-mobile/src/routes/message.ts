@@ -1,12 +1,12 @@
-import { encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
-import { expected } from '@grapevine/shared/contracts/expected.ts';
+import type { BffRequest } from '@grapevine/shared/bff/http/bff-server.ts';
+import { messageProofSchema } from '@grapevine/shared/contracts/cluster/proof.ts';
 import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
-import { hashSchema } from '@grapevine/shared/contracts/identifiers.ts';
+import { expected } from '@grapevine/shared/contracts/input/expected.ts';
+import { hashSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { allVersionsText } from '@grapevine/shared/contracts/node-api.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
-import { messageProofSchema } from '@grapevine/shared/contracts/proof.ts';
+import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import type { BffRequest } from '@grapevine/shared/http/bff-server.ts';
 import { z } from 'zod';
 import { sharedMessage } from '../cache-headers.ts';
 import { earlierToken, lookupToken, requiredConsistency, tokenJoiner } from '../contract/consistency-header.ts';

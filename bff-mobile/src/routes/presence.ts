@@ -1,8 +1,8 @@
+import type { BffRequest } from '@grapevine/shared/bff/http/bff-server.ts';
+import { sessionSchema } from '@grapevine/shared/bff/presence/admission.ts';
+import { checkInMs } from '@grapevine/shared/bff/presence/presence.ts';
+import { listedMembers } from '@grapevine/shared/contracts/cluster/relay.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
-import { listedMembers } from '@grapevine/shared/contracts/relay.ts';
-import type { BffRequest } from '@grapevine/shared/http/bff-server.ts';
-import { sessionSchema } from '@grapevine/shared/presence/admission.ts';
-import { checkInMs } from '@grapevine/shared/presence/presence.ts';
 import { z } from 'zod';
 import { bodyErrors } from '../contract/errors.ts';
 import { content, endpoint, type Parameter } from '../endpoint.ts';

@@ -1,12 +1,12 @@
-import { ofOne } from '@grapevine/shared/cluster-client/of-one.ts';
+import { ofOne } from '@grapevine/shared/bff/cluster-client/of-one.ts';
+import type { BffRequest } from '@grapevine/shared/bff/http/bff-server.ts';
+import { headerText } from '@grapevine/shared/bff/http/header-text.ts';
 import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
-import { hashSchema, originSchema, tokenSchema } from '@grapevine/shared/contracts/identifiers.ts';
-import { draftSchema } from '@grapevine/shared/contracts/message.ts';
+import { hashSchema, originSchema, tokenSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
+import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
+import { draftSchema } from '@grapevine/shared/contracts/messages/message.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import type { BffRequest } from '@grapevine/shared/http/bff-server.ts';
-import { headerText } from '@grapevine/shared/http/header-text.ts';
-import { parseInput } from '@grapevine/shared/http/parse.ts';
 import { z } from 'zod';
 import { earlierToken, tokenJoiner } from '../contract/consistency-header.ts';
 import { publishErrors } from '../contract/errors.ts';

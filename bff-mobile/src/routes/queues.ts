@@ -1,6 +1,9 @@
-import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
-import type { ClusterClient } from '@grapevine/shared/cluster-client/cluster-client.ts';
-import { hashSchema } from '@grapevine/shared/contracts/identifiers.ts';
+import type { Caller } from '@grapevine/shared/bff/cluster-client/caller.ts';
+import type { ClusterClient } from '@grapevine/shared/bff/cluster-client/cluster-client.ts';
+import type { BffRequest } from '@grapevine/shared/bff/http/bff-server.ts';
+import { hashSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
+import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
+import { topicOfSegment, topicSegmentSchema } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import {
   type Group,
@@ -9,11 +12,8 @@ import {
   rateLimitSchema,
   type WaitingMessage,
   withNodeNames,
-} from '@grapevine/shared/contracts/queue-api.ts';
-import { topicOfSegment, topicSegmentSchema } from '@grapevine/shared/contracts/topic-name.ts';
+} from '@grapevine/shared/contracts/queues/queue-api.ts';
 import type { ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
-import type { BffRequest } from '@grapevine/shared/http/bff-server.ts';
-import { parseInput } from '@grapevine/shared/http/parse.ts';
 import { z } from 'zod';
 import { bodyErrors } from '../contract/errors.ts';
 import { cursorSchema, ifNoneMatch, limitSchema, namesQuerySchema } from '../contract/requests.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
+import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { verifyMessageProof } from '@grapevine/shared/verifier/verify-message.ts';
 import type { z } from 'zod';
 import { messageSchema } from '../contract/message.ts';

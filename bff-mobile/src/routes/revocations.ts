@@ -1,10 +1,10 @@
-import { operations } from '@grapevine/shared/contracts/operations.ts';
 import {
   type RecordedRevocation,
   revocationKinds,
   revokedIdSchema,
   revokedTokenSchema,
-} from '@grapevine/shared/contracts/revocation.ts';
+} from '@grapevine/shared/contracts/edge/revocation.ts';
+import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { z } from 'zod';
 import { publishErrors } from '../contract/errors.ts';
 import { ifNoneMatch, limitSchema } from '../contract/requests.ts';

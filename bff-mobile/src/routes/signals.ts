@@ -1,5 +1,5 @@
+import { wholeNumber } from '@grapevine/shared/contracts/input/whole-number.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
-import { wholeNumber } from '@grapevine/shared/contracts/whole-number.ts';
 import { z } from 'zod';
 import { bodyErrors } from '../contract/errors.ts';
 import { content, endpoint } from '../endpoint.ts';

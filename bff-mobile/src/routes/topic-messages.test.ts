@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { covers, decodeToken, encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
+import { covers, decodeToken, encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import type { z } from 'zod';
 import { type MobileUnderTest, maxRequestBytes, type Published, post, startMobile } from '../mobile.fixture.ts';
 import { publishedSchema } from './publish.ts';

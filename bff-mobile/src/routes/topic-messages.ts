@@ -1,11 +1,11 @@
-import { decodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
-import { encodeCursor } from '@grapevine/shared/contracts/cursor.ts';
+import type { BffRequest } from '@grapevine/shared/bff/http/bff-server.ts';
 import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
-import { tokenSchema } from '@grapevine/shared/contracts/identifiers.ts';
-import { messageFilterSchema } from '@grapevine/shared/contracts/message-filter.ts';
+import { tokenSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
+import { messageFilterSchema } from '@grapevine/shared/contracts/messages/message-filter.ts';
+import { topicOfSegment, topicSegmentSchema } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
-import { topicOfSegment, topicSegmentSchema } from '@grapevine/shared/contracts/topic-name.ts';
-import type { BffRequest } from '@grapevine/shared/http/bff-server.ts';
+import { decodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import { encodeCursor } from '@grapevine/shared/contracts/positions/cursor.ts';
 import { z } from 'zod';
 import { sharedPage } from '../cache-headers.ts';
 import { requiredConsistency, tokenParameter } from '../contract/consistency-header.ts';

@@ -1,5 +1,5 @@
 import { consistencyHeader } from '@grapevine/shared/contracts/headers.ts';
-import { hashSchema } from '@grapevine/shared/contracts/identifiers.ts';
+import { hashSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import type { Topic } from '@grapevine/shared/contracts/node-api.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { hlcHexMs } from '@grapevine/shared/log/hlc.ts';

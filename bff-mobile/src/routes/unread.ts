@@ -1,8 +1,8 @@
-import { boundedList } from '@grapevine/shared/contracts/bounded-list.ts';
+import { boundedList } from '@grapevine/shared/contracts/input/bounded-list.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
-import { messageCountSchema, requirePosition } from '@grapevine/shared/contracts/message-count.ts';
+import { messageCountSchema, requirePosition } from '@grapevine/shared/contracts/messages/message-count.ts';
+import { topicNameSchema } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
-import { topicNameSchema } from '@grapevine/shared/contracts/topic-name.ts';
 import { closeSignal } from '@grapevine/shared/http/close-signal.ts';
 import { z } from 'zod';
 import { clientTokenSchema, requiredConsistency, tokenParameter } from '../contract/consistency-header.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
+import { problemSchema } from '@grapevine/shared/contracts/problem.ts';
 import type { ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
-import { problemSchema } from '@grapevine/shared/errors/problem.ts';
 import type { z } from 'zod';
 import { commonErrors } from '../contract/errors.ts';
 import type { Endpoint } from '../endpoint.ts';

@@ -1,13 +1,18 @@
 import type { ServiceImpl } from '@connectrpc/connect';
-import { auditNodes, checkpointOf, headsPage, prefixProof } from '@grapevine/shared/cluster-client/audit-calls.ts';
-import type { ClusterClient } from '@grapevine/shared/cluster-client/cluster-client.ts';
+import type { ClusterClient } from '@grapevine/shared/bff/cluster-client/cluster-client.ts';
+import {
+  auditNodes,
+  checkpointOf,
+  headsPage,
+  prefixProof,
+} from '@grapevine/shared/bff/cluster-client/operators/audit-calls.ts';
 import {
   auditScopes,
   headsRequestSchema,
   logRequestSchema,
   proofRequestSchema,
-} from '@grapevine/shared/contracts/audit.ts';
-import { parseInput } from '@grapevine/shared/http/parse.ts';
+} from '@grapevine/shared/contracts/cluster/audit.ts';
+import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import { memberStates } from '../cluster/service.ts';
 import type { Audit } from '../generated/grapevine/v1/audit_pb.ts';
 import { callerWith } from '../rpc/rpc-call.ts';

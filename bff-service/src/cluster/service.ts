@@ -1,10 +1,10 @@
 import type { ServiceImpl } from '@connectrpc/connect';
-import type { ClusterClient } from '@grapevine/shared/cluster-client/cluster-client.ts';
+import type { ClusterClient } from '@grapevine/shared/bff/cluster-client/cluster-client.ts';
 import {
   type ConsistencyVerdict,
   consistencyReport,
   type PairState as PairStateName,
-} from '@grapevine/shared/cluster-client/consistency-report.ts';
+} from '@grapevine/shared/bff/cluster-client/operators/consistency-report.ts';
 import type { MemberState as MemberStateName } from '@grapevine/shared/contracts/node-api.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { type Cluster, MemberState, PairState, Verdict } from '../generated/grapevine/v1/cluster_pb.ts';

@@ -1,6 +1,6 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
-import { definedOnly } from '@grapevine/shared/cluster-client/defined-only.ts';
-import type { MessageFilter } from '@grapevine/shared/contracts/message-filter.ts';
+import { definedOnly } from '@grapevine/shared/contracts/input/defined-only.ts';
+import type { MessageFilter } from '@grapevine/shared/contracts/messages/message-filter.ts';
 import type { Filter, FilterSchema } from '../generated/grapevine/v1/messages_pb.ts';
 
 /** Returns a filter as `messageFilterSchema` takes it. */

@@ -1,14 +1,14 @@
 /** Converts between the messages of the schema and those of nodes. */
 import { timestampFromMs } from '@bufbuild/protobuf/wkt';
+import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import {
   type Draft,
   draftSchema,
   type EveryField,
   type Message,
   type PublicMessage,
-} from '@grapevine/shared/contracts/message.ts';
-import { requireTopicName } from '@grapevine/shared/contracts/topic-name.ts';
-import { parseInput } from '@grapevine/shared/http/parse.ts';
+} from '@grapevine/shared/contracts/messages/message.ts';
+import { requireTopicName } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import { hlcHexMs } from '@grapevine/shared/log/hlc.ts';
 import type * as proto from '../generated/grapevine/v1/messages_pb.ts';
 import { given } from '../given.ts';

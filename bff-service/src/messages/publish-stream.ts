@@ -1,10 +1,10 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
-import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
-import { pause } from '@grapevine/shared/cluster-client/pause.ts';
-import { refusedMessages } from '@grapevine/shared/cluster-client/refused-messages.ts';
+import type { Caller } from '@grapevine/shared/bff/cluster-client/caller.ts';
+import { refusedMessages } from '@grapevine/shared/bff/cluster-client/refused-messages.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { catalogue, type ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
 import { GrapevineError, toGrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { pause } from '@grapevine/shared/resilience/pause.ts';
 import type { PublishStreamRequest, PublishStreamResponseSchema } from '../generated/grapevine/v1/messages_pb.ts';
 import { ReadAhead } from '../rpc/read-ahead.ts';
 import { errorDetail } from '../rpc/rpc-errors.ts';

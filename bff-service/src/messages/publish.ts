@@ -1,11 +1,11 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
-import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
-import type { ClusterClient, PublishOutcome } from '@grapevine/shared/cluster-client/cluster-client.ts';
-import { ofOne } from '@grapevine/shared/cluster-client/of-one.ts';
-import type { Draft } from '@grapevine/shared/contracts/message.ts';
-import { publishRequestSchema } from '@grapevine/shared/contracts/publish.ts';
+import type { Caller } from '@grapevine/shared/bff/cluster-client/caller.ts';
+import type { ClusterClient, PublishOutcome } from '@grapevine/shared/bff/cluster-client/cluster-client.ts';
+import { ofOne } from '@grapevine/shared/bff/cluster-client/of-one.ts';
+import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
+import type { Draft } from '@grapevine/shared/contracts/messages/message.ts';
+import { publishRequestSchema } from '@grapevine/shared/contracts/messages/publish.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { parseInput } from '@grapevine/shared/http/parse.ts';
 import type {
   Published,
   PublishRequest,

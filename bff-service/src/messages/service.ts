@@ -1,9 +1,9 @@
 import type { ServiceImpl } from '@connectrpc/connect';
-import { hashSchema } from '@grapevine/shared/contracts/identifiers.ts';
-import { requirePosition } from '@grapevine/shared/contracts/message-count.ts';
-import { requireTopicName } from '@grapevine/shared/contracts/topic-name.ts';
+import { hashSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
+import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
+import { requirePosition } from '@grapevine/shared/contracts/messages/message-count.ts';
+import { requireTopicName } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { parseInput } from '@grapevine/shared/http/parse.ts';
 import type { Messages } from '../generated/grapevine/v1/messages_pb.ts';
 import { given } from '../given.ts';
 import { callerOf, cutterOf } from '../rpc/rpc-call.ts';

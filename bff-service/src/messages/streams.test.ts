@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { connect } from 'node:http2';
 import { text } from 'node:stream/consumers';
 import { after, before, test } from 'node:test';
-import { covers, decodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
+import { covers, decodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { type ServiceUnderTest, startServiceUnderTest } from '../service.fixture.ts';

@@ -1,7 +1,7 @@
-import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
-import { withReadTimeout } from '@grapevine/shared/cluster-client/read-timeout.ts';
-import type { Message } from '@grapevine/shared/contracts/message.ts';
-import { parseSelection } from '@grapevine/shared/contracts/selection.ts';
+import type { Caller } from '@grapevine/shared/bff/cluster-client/caller.ts';
+import { withReadTimeout } from '@grapevine/shared/bff/cluster-client/streams/read-timeout.ts';
+import type { Message } from '@grapevine/shared/contracts/messages/message.ts';
+import { parseSelection } from '@grapevine/shared/contracts/messages/selection.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { SubscribeRequest, SubscribeResponse } from '../generated/grapevine/v1/messages_pb.ts';
 import { givenFilter } from './filter.ts';

@@ -1,11 +1,11 @@
 import { fromJson, type JsonValue, toJson } from '@bufbuild/protobuf';
 import { type Value, ValueSchema } from '@bufbuild/protobuf/wkt';
 import type { HandlerContext, ServiceImpl } from '@connectrpc/connect';
-import { withReadTimeout } from '@grapevine/shared/cluster-client/read-timeout.ts';
+import { withReadTimeout } from '@grapevine/shared/bff/cluster-client/streams/read-timeout.ts';
+import type { Presence } from '@grapevine/shared/bff/presence/presence.ts';
+import type { Reader } from '@grapevine/shared/bff/presence/reader.ts';
+import type { Member } from '@grapevine/shared/bff/presence/shown-members.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import type { Presence } from '@grapevine/shared/presence/presence.ts';
-import type { Reader } from '@grapevine/shared/presence/reader.ts';
-import type { Member } from '@grapevine/shared/presence/shown-members.ts';
 import type { Presence as PresenceService } from '../generated/grapevine/v1/presence_pb.ts';
 import type { StreamPorts } from '../messages/stream-ports.ts';
 import { callerOf, cutterOf } from '../rpc/rpc-call.ts';

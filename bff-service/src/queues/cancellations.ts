@@ -1,8 +1,8 @@
-import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
-import { pause } from '@grapevine/shared/cluster-client/pause.ts';
-import type { CancellationsRequest } from '@grapevine/shared/contracts/job-control-api.ts';
+import type { Caller } from '@grapevine/shared/bff/cluster-client/caller.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
+import type { CancellationsRequest } from '@grapevine/shared/contracts/queues/job-control-api.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
+import { pause } from '@grapevine/shared/resilience/pause.ts';
 import type { StreamPorts } from '../messages/stream-ports.ts';
 
 interface CancellationView {

@@ -1,6 +1,6 @@
-import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
-import type { ClusterClient } from '@grapevine/shared/cluster-client/cluster-client.ts';
-import type { Job } from '@grapevine/shared/contracts/queue-api.ts';
+import type { Caller } from '@grapevine/shared/bff/cluster-client/caller.ts';
+import type { ClusterClient } from '@grapevine/shared/bff/cluster-client/cluster-client.ts';
+import type { Job } from '@grapevine/shared/contracts/queues/queue-api.ts';
 
 /** Releases jobs that their worker will never see, also if it has left. If that fails, they wait until their leases end, which counts as an attempt. */
 export async function handBack(

@@ -1,6 +1,6 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
-import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
-import type { JobStatus } from '@grapevine/shared/contracts/job-api.ts';
+import type { Caller } from '@grapevine/shared/bff/cluster-client/caller.ts';
+import type { JobStatus } from '@grapevine/shared/contracts/queues/job-api.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { JobStatusSchema, WatchJobsResponseSchema } from '../generated/grapevine/v1/queues_pb.ts';
 import type { StreamPorts } from '../messages/stream-ports.ts';

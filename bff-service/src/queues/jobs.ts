@@ -1,16 +1,16 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
-import { type ProgressRequest, progressRequestSchema } from '@grapevine/shared/contracts/job-api.ts';
-import { jsonTextProblem } from '@grapevine/shared/contracts/json-text.ts';
+import { jsonTextProblem } from '@grapevine/shared/contracts/input/json-text.ts';
+import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
+import { type ProgressRequest, progressRequestSchema } from '@grapevine/shared/contracts/queues/job-api.ts';
 import {
   groupNameSchema,
   type Job,
   type SettleRequestInput,
   type SettleResponse,
   settleRequestSchema,
-} from '@grapevine/shared/contracts/queue-api.ts';
+} from '@grapevine/shared/contracts/queues/queue-api.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { parseInput } from '@grapevine/shared/http/parse.ts';
 import {
   type JobSchema,
   Outcome,

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
+import type { Caller } from '@grapevine/shared/bff/cluster-client/caller.ts';
 import { z } from 'zod';
 
 /** Has a worker's id for a `Lease` request. It is not in the body, because bff-service of release 0.2.0 refuses unknown fields. */

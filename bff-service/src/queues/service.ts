@@ -1,19 +1,20 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import type { ServiceImpl } from '@connectrpc/connect';
-import { cancelJob } from '@grapevine/shared/cluster-client/cancel-job.ts';
+import { cancelJob } from '@grapevine/shared/bff/cluster-client/queues/cancel-job.ts';
 import {
   type DeadLetter,
   discardDeadLetter,
   listDeadLetters,
   redriveOne,
-} from '@grapevine/shared/cluster-client/dead-letters.ts';
-import { definedOnly } from '@grapevine/shared/cluster-client/defined-only.ts';
-import { withReadTimeout } from '@grapevine/shared/cluster-client/read-timeout.ts';
-import { hashSchema } from '@grapevine/shared/contracts/identifiers.ts';
-import { jobIdsSchema } from '@grapevine/shared/contracts/job-api.ts';
-import { cancellationsRequestSchema } from '@grapevine/shared/contracts/job-control-api.ts';
+} from '@grapevine/shared/bff/cluster-client/queues/dead-letters.ts';
+import { withReadTimeout } from '@grapevine/shared/bff/cluster-client/streams/read-timeout.ts';
+import { definedOnly } from '@grapevine/shared/contracts/input/defined-only.ts';
+import { hashSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
+import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type { ResponseOf } from '@grapevine/shared/contracts/operations.ts';
+import { jobIdsSchema } from '@grapevine/shared/contracts/queues/job-api.ts';
+import { cancellationsRequestSchema } from '@grapevine/shared/contracts/queues/job-control-api.ts';
 import {
   extendRequestSchema,
   type Group,
@@ -21,8 +22,7 @@ import {
   leaseRequestSchema,
   replayRequestSchema,
   withNodeNames,
-} from '@grapevine/shared/contracts/queue-api.ts';
-import { parseInput } from '@grapevine/shared/http/parse.ts';
+} from '@grapevine/shared/contracts/queues/queue-api.ts';
 import { z } from 'zod';
 import type {
   DeadLetterSchema,

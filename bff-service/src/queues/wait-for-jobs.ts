@@ -1,5 +1,5 @@
-import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
-import type { Job, LeaseRequestInput } from '@grapevine/shared/contracts/queue-api.ts';
+import type { Caller } from '@grapevine/shared/bff/cluster-client/caller.ts';
+import type { Job, LeaseRequestInput } from '@grapevine/shared/contracts/queues/queue-api.ts';
 import type { StreamPorts } from '../messages/stream-ports.ts';
 import { handBack } from './hand-back.ts';
 

@@ -5,7 +5,7 @@ import { after, before, test } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
 import { createClient } from '@connectrpc/connect';
 import { timeLeftHeader } from '@grapevine/shared/contracts/headers.ts';
-import { scopes } from '@grapevine/shared/identity/scopes.ts';
+import { scopes } from '@grapevine/shared/contracts/scopes.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { Outcome, Queues, SettlementResult } from '../generated/grapevine/v1/queues_pb.ts';

@@ -1,7 +1,7 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
-import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
+import type { Caller } from '@grapevine/shared/bff/cluster-client/caller.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
-import type { Job } from '@grapevine/shared/contracts/queue-api.ts';
+import type { Job } from '@grapevine/shared/contracts/queues/queue-api.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { WorkRequest, WorkResponseSchema } from '../generated/grapevine/v1/queues_pb.ts';
 import type { StreamPorts } from '../messages/stream-ports.ts';

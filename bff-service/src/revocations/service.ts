@@ -1,14 +1,14 @@
 import type { MessageInitShape } from '@bufbuild/protobuf';
 import { timestampFromMs, timestampMs } from '@bufbuild/protobuf/wkt';
 import type { ServiceImpl } from '@connectrpc/connect';
-import type { ClusterClient } from '@grapevine/shared/cluster-client/cluster-client.ts';
-import { limits } from '@grapevine/shared/contracts/limits.ts';
+import type { ClusterClient } from '@grapevine/shared/bff/cluster-client/cluster-client.ts';
 import {
   type RecordedRevocation,
   revokedIdSchema,
   revokeRequestSchema,
-} from '@grapevine/shared/contracts/revocation.ts';
-import { parseInput } from '@grapevine/shared/http/parse.ts';
+} from '@grapevine/shared/contracts/edge/revocation.ts';
+import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
+import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { RevocationKind, type RevocationSchema, type Revocations } from '../generated/grapevine/v1/revocations_pb.ts';
 import { callerOf } from '../rpc/rpc-call.ts';
 

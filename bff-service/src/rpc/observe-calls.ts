@@ -1,6 +1,6 @@
 import { Code } from '@connectrpc/connect';
+import { RequestLog } from '@grapevine/shared/bff/http/request-log.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { RequestLog } from '@grapevine/shared/http/request-log.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Logger } from 'pino';
 import { Histogram, type Registry } from 'prom-client';

@@ -1,6 +1,6 @@
 import type { HandlerContext } from '@connectrpc/connect';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
-import type { Message } from '@grapevine/shared/contracts/message.ts';
+import type { Message } from '@grapevine/shared/contracts/messages/message.ts';
 
 /** Returns how many of the messages, from the first one on, fit into one response: at least one. */
 export function countThatFits(messages: readonly Message[], { protocolName }: HandlerContext): number {

@@ -1,8 +1,8 @@
 import { type ConnectError, createContextKey, type HandlerContext } from '@connectrpc/connect';
-import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
+import type { Caller } from '@grapevine/shared/bff/cluster-client/caller.ts';
 import { type OperationName, scopesOf } from '@grapevine/shared/contracts/operations.ts';
+import type { Scope } from '@grapevine/shared/contracts/scopes.ts';
 import { requireScope } from '@grapevine/shared/identity/identity.ts';
-import type { Scope } from '@grapevine/shared/identity/scopes.ts';
 
 /** A call from the arrival of its request until the end of the response. */
 export interface RpcCall {

@@ -1,8 +1,8 @@
 import { create } from '@bufbuild/protobuf';
 import { Code, ConnectError } from '@connectrpc/connect';
+import { errorHeaders } from '@grapevine/shared/contracts/problem.ts';
 import { catalogue, type ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
 import { GrapevineError, toGrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { errorHeaders } from '@grapevine/shared/errors/problem.ts';
 import { type ErrorDetail, ErrorDetailSchema } from '../generated/grapevine/v1/error_pb.ts';
 
 /** Codes for which the HTTP status alone would say too little or the wrong thing. */

@@ -13,9 +13,9 @@ import {
   universalRequestFromNodeRequest,
   universalResponseToNodeResponse,
 } from '@connectrpc/connect-node';
+import { deadlineOf } from '@grapevine/shared/bff/http/time-left.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { requestIdOf, sendProblem } from '@grapevine/shared/http/problem-handler.ts';
-import { deadlineOf } from '@grapevine/shared/http/time-left.ts';
 import type { IdentityVerifier } from '@grapevine/shared/identity/identity.ts';
 import { verifyGateway } from '@grapevine/shared/identity/verify-gateway.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';

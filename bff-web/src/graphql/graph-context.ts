@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
-import type { ClusterClient } from '@grapevine/shared/cluster-client/cluster-client.ts';
-import type { Presence } from '@grapevine/shared/presence/presence.ts';
+import type { Caller } from '@grapevine/shared/bff/cluster-client/caller.ts';
+import type { ClusterClient } from '@grapevine/shared/bff/cluster-client/cluster-client.ts';
+import type { Presence } from '@grapevine/shared/bff/presence/presence.ts';
 import type { Registry } from 'prom-client';
 import type { FigureRing } from '../history/figures.ts';
 import type { GatewayMetrics } from '../history/gateway-metrics.ts';

@@ -1,8 +1,8 @@
-import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
-import type { ClusterClient } from '@grapevine/shared/cluster-client/cluster-client.ts';
+import type { Caller } from '@grapevine/shared/bff/cluster-client/caller.ts';
+import type { ClusterClient } from '@grapevine/shared/bff/cluster-client/cluster-client.ts';
+import type { MessageProof } from '@grapevine/shared/contracts/cluster/proof.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
-import type { Message } from '@grapevine/shared/contracts/message.ts';
-import type { MessageProof } from '@grapevine/shared/contracts/proof.ts';
+import type { Message } from '@grapevine/shared/contracts/messages/message.ts';
 import DataLoader from 'dataloader';
 
 /** Loaders of one request, which fetch repeated objects only once. Objects that the consistency token covers are never reported as missing. */

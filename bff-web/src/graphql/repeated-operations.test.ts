@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
+import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { getIntrospectionQuery } from 'graphql';

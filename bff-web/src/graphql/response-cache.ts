@@ -1,5 +1,5 @@
-import type { TopicState } from '@grapevine/shared/cluster-client/topic-changes.ts';
-import { covers, decodeToken, type Vector } from '@grapevine/shared/contracts/consistency-token.ts';
+import type { TopicState } from '@grapevine/shared/bff/cluster-client/streams/topic-changes.ts';
+import { covers, decodeToken, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import {
   type DocumentNode,

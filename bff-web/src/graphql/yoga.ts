@@ -1,6 +1,6 @@
-import type { TopicChanges } from '@grapevine/shared/cluster-client/topic-changes.ts';
+import type { TopicChanges } from '@grapevine/shared/bff/cluster-client/streams/topic-changes.ts';
+import type { Shares } from '@grapevine/shared/bff/shares/shares.ts';
 import type { BffWebConfig } from '@grapevine/shared/config/schema.ts';
-import type { Shares } from '@grapevine/shared/shares/shares.ts';
 import { createYoga, type YogaServerInstance } from 'graphql-yoga';
 import { useHttpParams } from '../http/http-params.ts';
 import { type OpenStreams, useHttpResults } from '../http/http-results.ts';

@@ -1,4 +1,4 @@
-import type { ConsistencyVerdict } from '@grapevine/shared/cluster-client/consistency-report.ts';
+import type { ConsistencyVerdict } from '@grapevine/shared/bff/cluster-client/operators/consistency-report.ts';
 
 /** Statistics of the cluster and its gateway for one interval; values are `null` if they are unknown or nothing happened. */
 export interface Figures {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { loadConfig } from '@grapevine/shared/config/load.ts';
-import { createLogger } from '@grapevine/shared/telemetry/logging.ts';
+import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { DnsServer } from '@grapevine/test/fixtures/dns-server.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { openGatewayUrls } from './gateway-urls.ts';

@@ -1,13 +1,13 @@
-import type { ClusterClient } from '@grapevine/shared/cluster-client/cluster-client.ts';
+import type { ClusterClient } from '@grapevine/shared/bff/cluster-client/cluster-client.ts';
 import {
   type ConsistencyVerdict,
   consistencyReport,
   type ReportSource,
-} from '@grapevine/shared/cluster-client/consistency-report.ts';
-import { pause } from '@grapevine/shared/cluster-client/pause.ts';
+} from '@grapevine/shared/bff/cluster-client/operators/consistency-report.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
+import { pause } from '@grapevine/shared/resilience/pause.ts';
 import { Exposition, type ProcessScrape } from './exposition.ts';
 import type { FigureRing } from './figures.ts';
 import { gatewayFigures } from './gateway-figures.ts';

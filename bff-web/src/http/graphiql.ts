@@ -1,8 +1,8 @@
 import { readFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { brotliCompress, constants, gzip } from 'node:zlib';
-import type { Middleware } from '@grapevine/shared/http/bff-server.ts';
-import { clientHas, etagOf } from '@grapevine/shared/http/etag.ts';
+import type { Middleware } from '@grapevine/shared/bff/http/bff-server.ts';
+import { clientHas, etagOf } from '@grapevine/shared/bff/http/etag.ts';
 import { negotiator, preferredType } from './accepted-types.ts';
 
 /** The page contains all of its scripts and styles. The policy allows requests to this server only. */

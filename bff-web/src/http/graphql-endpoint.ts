@@ -1,10 +1,10 @@
 import type { ServerResponse } from 'node:http';
-import { decodeToken, joinTokens } from '@grapevine/shared/contracts/consistency-token.ts';
+import type { Middleware } from '@grapevine/shared/bff/http/bff-server.ts';
+import { deadlineOf } from '@grapevine/shared/bff/http/time-left.ts';
 import { consistencyHeader, costHeader } from '@grapevine/shared/contracts/headers.ts';
-import type { Middleware } from '@grapevine/shared/http/bff-server.ts';
+import { decodeToken, joinTokens } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { closeSignal } from '@grapevine/shared/http/close-signal.ts';
 import { requestIdOf } from '@grapevine/shared/http/problem-handler.ts';
-import { deadlineOf } from '@grapevine/shared/http/time-left.ts';
 import type { IdentityVerifier } from '@grapevine/shared/identity/identity.ts';
 import { verifyGateway } from '@grapevine/shared/identity/verify-gateway.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
+import { problemHeaders, problemOf } from '@grapevine/shared/contracts/problem.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { problemHeaders, problemOf } from '@grapevine/shared/errors/problem.ts';
 import { readJson } from '@grapevine/shared/http/read-json.ts';
 import type { GraphQLParams, Plugin } from 'graphql-yoga';
 import type { GraphContext, HttpContext } from '../graphql/graph-context.ts';

@@ -1,4 +1,8 @@
-import { type ReadTimeout, type TimedItems, withReadTimeout } from '@grapevine/shared/cluster-client/read-timeout.ts';
+import {
+  type ReadTimeout,
+  type TimedItems,
+  withReadTimeout,
+} from '@grapevine/shared/bff/cluster-client/streams/read-timeout.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { ExecutionResult } from 'graphql';
 import { graphQLErrorOf } from '../graphql/graphql-errors.ts';

@@ -1,7 +1,7 @@
+import type { Shares } from '@grapevine/shared/bff/shares/shares.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { GrapevineError, toGrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { isEndUser } from '@grapevine/shared/shares/end-user.ts';
-import type { Shares } from '@grapevine/shared/shares/shares.ts';
 import { type ExecutionArgs, type ExecutionResult, getOperationAST, Kind, type SelectionSetNode } from 'graphql';
 import { isAsyncIterable, type Plugin } from 'graphql-yoga';
 import type { GraphContext } from '../graphql/graph-context.ts';

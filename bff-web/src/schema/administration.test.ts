@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import type { OriginRepair } from '@grapevine/shared/contracts/repair.ts';
+import type { OriginRepair } from '@grapevine/shared/contracts/cluster/repair.ts';
 import { startWeb, type WebUnderTest } from '../web.fixture.ts';
 
 describe('cluster', () => {

@@ -4,7 +4,7 @@ import {
   headsPage,
   prefixProof,
   statementOf,
-} from '@grapevine/shared/cluster-client/audit-calls.ts';
+} from '@grapevine/shared/bff/cluster-client/operators/audit-calls.ts';
 import {
   type AuditNode,
   auditScopes,
@@ -17,9 +17,9 @@ import {
   type PrefixProof,
   proofRequestSchema,
   statementRequestSchema,
-} from '@grapevine/shared/contracts/audit.ts';
+} from '@grapevine/shared/contracts/cluster/audit.ts';
+import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
-import { parseInput } from '@grapevine/shared/http/parse.ts';
 import { requireScope } from '@grapevine/shared/identity/identity.ts';
 import { builder, type FieldRules } from './builder.ts';
 import { MemberStateType } from './consistency.ts';

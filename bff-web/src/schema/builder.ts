@@ -1,4 +1,4 @@
-import type { Scope } from '@grapevine/shared/identity/scopes.ts';
+import type { Scope } from '@grapevine/shared/contracts/scopes.ts';
 import SchemaBuilder from '@pothos/core';
 import RelayPlugin from '@pothos/plugin-relay';
 import type { GraphContext } from '../graphql/graph-context.ts';

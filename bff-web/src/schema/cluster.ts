@@ -1,8 +1,11 @@
-import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
-import { type ConsistencyReport, consistencyReport } from '@grapevine/shared/cluster-client/consistency-report.ts';
-import { pause } from '@grapevine/shared/cluster-client/pause.ts';
+import type { Caller } from '@grapevine/shared/bff/cluster-client/caller.ts';
+import {
+  type ConsistencyReport,
+  consistencyReport,
+} from '@grapevine/shared/bff/cluster-client/operators/consistency-report.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
+import { pause } from '@grapevine/shared/resilience/pause.ts';
 import type { GraphContext } from '../graphql/graph-context.ts';
 import { builder, type FieldRules } from './builder.ts';
 import { ComparisonType } from './comparison.ts';

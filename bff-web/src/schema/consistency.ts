@@ -1,4 +1,8 @@
-import type { ConsistencyReport, NodeReport, PairReport } from '@grapevine/shared/cluster-client/consistency-report.ts';
+import type {
+  ConsistencyReport,
+  NodeReport,
+  PairReport,
+} from '@grapevine/shared/bff/cluster-client/operators/consistency-report.ts';
 import { type CatchUp, memberStateSchema } from '@grapevine/shared/contracts/node-api.ts';
 import { builder, type FieldRules } from './builder.ts';
 import { PairStateType } from './comparison.ts';

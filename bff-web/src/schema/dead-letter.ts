@@ -6,9 +6,9 @@ import {
   type Redrive,
   redrive,
   redriveOne,
-} from '@grapevine/shared/cluster-client/dead-letters.ts';
-import { hashSchema } from '@grapevine/shared/contracts/identifiers.ts';
-import { parseInput } from '@grapevine/shared/http/parse.ts';
+} from '@grapevine/shared/bff/cluster-client/queues/dead-letters.ts';
+import { hashSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
+import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import { builder } from './builder.ts';
 import { readSize } from './page-arguments.ts';
 import { groupOf, inspectionRules, pageInfoOf, queueRules } from './queue-group.ts';

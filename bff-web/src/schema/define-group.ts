@@ -1,5 +1,9 @@
-import { groupSettingsSchema, replayRequestSchema, withNodeNames } from '@grapevine/shared/contracts/queue-api.ts';
-import { parseInput } from '@grapevine/shared/http/parse.ts';
+import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
+import {
+  groupSettingsSchema,
+  replayRequestSchema,
+  withNodeNames,
+} from '@grapevine/shared/contracts/queues/queue-api.ts';
 import { builder } from './builder.ts';
 import { groupOf, QueueGroupType, queueRules } from './queue-group.ts';
 import { givenFilter, SelectionFilterInput } from './selection.ts';

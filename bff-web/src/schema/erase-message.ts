@@ -1,7 +1,7 @@
-import { decodeToken, joinTokens } from '@grapevine/shared/contracts/consistency-token.ts';
+import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import { allVersionsText, eraseRequestSchema } from '@grapevine/shared/contracts/node-api.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
-import { parseInput } from '@grapevine/shared/http/parse.ts';
+import { decodeToken, joinTokens } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { builder, type FieldRules } from './builder.ts';
 
 interface ErasePayload {

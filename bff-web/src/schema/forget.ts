@@ -1,8 +1,8 @@
-import { type ForgetReport, forgetNode } from '@grapevine/shared/cluster-client/forget-node.ts';
-import type { MissingLog } from '@grapevine/shared/contracts/forget.ts';
+import { type ForgetReport, forgetNode } from '@grapevine/shared/bff/cluster-client/operators/forget-node.ts';
+import type { MissingLog } from '@grapevine/shared/contracts/cluster/forget.ts';
+import { nodeNameSchema } from '@grapevine/shared/contracts/cluster/repair.ts';
+import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
-import { nodeNameSchema } from '@grapevine/shared/contracts/repair.ts';
-import { parseInput } from '@grapevine/shared/http/parse.ts';
 import { builder, type FieldRules } from './builder.ts';
 import { MemberStateType } from './consistency.ts';
 

@@ -1,5 +1,5 @@
+import type { MessageProof } from '@grapevine/shared/contracts/cluster/proof.ts';
 import type { SignedHeadJson } from '@grapevine/shared/contracts/node-api.ts';
-import type { MessageProof } from '@grapevine/shared/contracts/proof.ts';
 import { builder } from './builder.ts';
 
 export const SignedHeadType = builder.objectRef<SignedHeadJson>('SignedHead').implement({

@@ -1,8 +1,8 @@
-import { cancelJob } from '@grapevine/shared/cluster-client/cancel-job.ts';
-import { hashSchema } from '@grapevine/shared/contracts/identifiers.ts';
-import { type JobStatus, jobIdsSchema } from '@grapevine/shared/contracts/job-api.ts';
+import { cancelJob } from '@grapevine/shared/bff/cluster-client/queues/cancel-job.ts';
+import { hashSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
+import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
-import { parseInput } from '@grapevine/shared/http/parse.ts';
+import { type JobStatus, jobIdsSchema } from '@grapevine/shared/contracts/queues/job-api.ts';
 import { builder, type FieldRules } from './builder.ts';
 import { groupOf } from './queue-group.ts';
 

@@ -1,6 +1,6 @@
-import type { MessageEvent } from '@grapevine/shared/cluster-client/feeds/subscription.ts';
-import { failIfExpiredText } from '@grapevine/shared/contracts/expired-history.ts';
+import type { MessageEvent } from '@grapevine/shared/bff/cluster-client/feeds/subscription.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
+import { failIfExpiredText } from '@grapevine/shared/contracts/positions/expired-history.ts';
 import { builder, type FieldRules } from './builder.ts';
 import { MessageType } from './message.ts';
 import { readSelection, SelectionFilterInput, topicArguments } from './selection.ts';

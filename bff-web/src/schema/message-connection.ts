@@ -1,9 +1,9 @@
-import { messageCursor } from '@grapevine/shared/contracts/cursor.ts';
-import type { Message } from '@grapevine/shared/contracts/message.ts';
+import type { Message } from '@grapevine/shared/contracts/messages/message.ts';
+import { requireTopicName } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import type { MessagesResponse } from '@grapevine/shared/contracts/node-api.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
-import { pageCursors } from '@grapevine/shared/contracts/page-cursors.ts';
-import { requireTopicName } from '@grapevine/shared/contracts/topic-name.ts';
+import { messageCursor } from '@grapevine/shared/contracts/positions/cursor.ts';
+import { pageCursors } from '@grapevine/shared/contracts/positions/page-cursors.ts';
 import type { GraphContext } from '../graphql/graph-context.ts';
 import { builder, type FieldRules } from './builder.ts';
 import { MessageType } from './message.ts';

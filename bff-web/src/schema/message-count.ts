@@ -1,7 +1,7 @@
 import { limits } from '@grapevine/shared/contracts/limits.ts';
-import { type MessageCount, requirePosition } from '@grapevine/shared/contracts/message-count.ts';
+import { type MessageCount, requirePosition } from '@grapevine/shared/contracts/messages/message-count.ts';
+import { requireTopicName } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
-import { requireTopicName } from '@grapevine/shared/contracts/topic-name.ts';
 import { builder, type FieldRules } from './builder.ts';
 import { readToken } from './page-arguments.ts';
 

@@ -1,6 +1,6 @@
-import type { ErasureEvent } from '@grapevine/shared/cluster-client/feeds/subscription.ts';
-import { failIfExpiredText } from '@grapevine/shared/contracts/expired-history.ts';
+import type { ErasureEvent } from '@grapevine/shared/bff/cluster-client/feeds/subscription.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
+import { failIfExpiredText } from '@grapevine/shared/contracts/positions/expired-history.ts';
 import { builder, type FieldRules } from './builder.ts';
 import { readSelection, topicArguments } from './selection.ts';
 import { startToken } from './start-token.ts';

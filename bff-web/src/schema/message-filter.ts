@@ -1,6 +1,6 @@
-import type { PageRequest } from '@grapevine/shared/cluster-client/cluster-client.ts';
-import { messageFilterSchema, normalFilter } from '@grapevine/shared/contracts/message-filter.ts';
-import { parseInput } from '@grapevine/shared/http/parse.ts';
+import type { PageRequest } from '@grapevine/shared/bff/cluster-client/cluster-client.ts';
+import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
+import { messageFilterSchema, normalFilter } from '@grapevine/shared/contracts/messages/message-filter.ts';
 import { z } from 'zod';
 import { builder, type FieldRules } from './builder.ts';
 

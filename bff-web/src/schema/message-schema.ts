@@ -1,12 +1,12 @@
-import { decodeToken, joinTokens } from '@grapevine/shared/contracts/consistency-token.ts';
+import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import {
   type SchemaInfo,
   type SchemaResponse,
   setSchemaRequestSchema,
-} from '@grapevine/shared/contracts/message-schema.ts';
+} from '@grapevine/shared/contracts/messages/message-schema.ts';
+import { topicPatternSchema } from '@grapevine/shared/contracts/messages/topic-pattern.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
-import { topicPatternSchema } from '@grapevine/shared/contracts/topic-pattern.ts';
-import { parseInput } from '@grapevine/shared/http/parse.ts';
+import { decodeToken, joinTokens } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { hlcHexMs } from '@grapevine/shared/log/hlc.ts';
 import type { GraphContext } from '../graphql/graph-context.ts';
 import { builder, type FieldRules } from './builder.ts';

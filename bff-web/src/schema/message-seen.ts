@@ -1,6 +1,6 @@
-import type { Sighting } from '@grapevine/shared/cluster-client/sightings.ts';
+import type { Sighting } from '@grapevine/shared/bff/cluster-client/streams/sightings.ts';
+import { requireTopicName } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
-import { requireTopicName } from '@grapevine/shared/contracts/topic-name.ts';
 import { builder, type FieldRules } from './builder.ts';
 
 const SightingType = builder.objectRef<Sighting>('Sighting').implement({

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { covers, decodeToken, encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
+import { covers, decodeToken, encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { verifyMessageProof } from '@grapevine/shared/verifier/verify-message.ts';
 import { startWeb, type WebUnderTest } from '../web.fixture.ts';
 

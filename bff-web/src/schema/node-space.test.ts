@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { nodeSpaceFields } from '@grapevine/shared/contracts/node-space.ts';
+import { nodeSpaceFields } from '@grapevine/shared/contracts/cluster/node-space.ts';
 import { sampleSpace } from '@grapevine/test/fixtures/sample-space.ts';
 import { startWeb } from '../web.fixture.ts';
 

@@ -1,4 +1,4 @@
-import type { DiskUsage, PruningReport } from '@grapevine/shared/contracts/node-space.ts';
+import type { DiskUsage, PruningReport } from '@grapevine/shared/contracts/cluster/node-space.ts';
 import { builder } from './builder.ts';
 
 export const DiskUsageType = builder.objectRef<DiskUsage>('DiskUsage').implement({

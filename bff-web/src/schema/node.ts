@@ -1,9 +1,9 @@
-import { fromBase64Url, toBase64Url } from '@grapevine/shared/contracts/base64url.ts';
-import { hashSchema } from '@grapevine/shared/contracts/identifiers.ts';
-import type { Message } from '@grapevine/shared/contracts/message.ts';
+import { hashSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
+import type { Message } from '@grapevine/shared/contracts/messages/message.ts';
+import { requireTopicName } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import type { Topic } from '@grapevine/shared/contracts/node-api.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
-import { requireTopicName } from '@grapevine/shared/contracts/topic-name.ts';
+import { fromBase64Url, toBase64Url } from '@grapevine/shared/encoding/base64url.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { builder, type FieldRules } from './builder.ts';
 

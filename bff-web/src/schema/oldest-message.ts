@@ -1,5 +1,5 @@
+import { requireTopicName } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
-import { requireTopicName } from '@grapevine/shared/contracts/topic-name.ts';
 import type { OldestMessage } from '../subscriptions/oldest-messages.ts';
 import { builder, type FieldRules } from './builder.ts';
 

@@ -1,8 +1,8 @@
-import { fromBase64Url, toBase64Url } from '@grapevine/shared/contracts/base64url.ts';
-import { decodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
-import { checkCursor } from '@grapevine/shared/contracts/cursor.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
-import { topicNameSchema } from '@grapevine/shared/contracts/topic-name.ts';
+import { topicNameSchema } from '@grapevine/shared/contracts/messages/topic-name.ts';
+import { decodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import { checkCursor } from '@grapevine/shared/contracts/positions/cursor.ts';
+import { fromBase64Url, toBase64Url } from '@grapevine/shared/encoding/base64url.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { readFilter } from './message-filter.ts';
 

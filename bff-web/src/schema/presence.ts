@@ -1,6 +1,6 @@
+import type { Member, PresenceChange } from '@grapevine/shared/bff/presence/shown-members.ts';
+import { listedMembers } from '@grapevine/shared/contracts/cluster/relay.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
-import { listedMembers } from '@grapevine/shared/contracts/relay.ts';
-import type { Member, PresenceChange } from '@grapevine/shared/presence/shown-members.ts';
 import { builder, type FieldRules } from './builder.ts';
 
 const PresenceMemberType = builder.objectRef<Member>('PresenceMember').implement({

@@ -1,9 +1,15 @@
-import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
-import type { ClusterClient } from '@grapevine/shared/cluster-client/cluster-client.ts';
+import type { Caller } from '@grapevine/shared/bff/cluster-client/caller.ts';
+import type { ClusterClient } from '@grapevine/shared/bff/cluster-client/cluster-client.ts';
+import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
-import type { Group, GroupActivity, ListPart, RateLimit, WorkerReport } from '@grapevine/shared/contracts/queue-api.ts';
-import { groupNameSchema } from '@grapevine/shared/contracts/queue-api.ts';
-import { parseInput } from '@grapevine/shared/http/parse.ts';
+import type {
+  Group,
+  GroupActivity,
+  ListPart,
+  RateLimit,
+  WorkerReport,
+} from '@grapevine/shared/contracts/queues/queue-api.ts';
+import { groupNameSchema } from '@grapevine/shared/contracts/queues/queue-api.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { builder, type FieldRules } from './builder.ts';
 import { readSize, readTopicCursor, topicCursor } from './page-arguments.ts';

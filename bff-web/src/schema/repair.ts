@@ -1,4 +1,3 @@
-import { operations } from '@grapevine/shared/contracts/operations.ts';
 import {
   maxMessagesListed,
   maxRangesListed,
@@ -6,8 +5,9 @@ import {
   type RepairReport,
   repairRequestSchema,
   type SetAsideReport,
-} from '@grapevine/shared/contracts/repair.ts';
-import { parseInput } from '@grapevine/shared/http/parse.ts';
+} from '@grapevine/shared/contracts/cluster/repair.ts';
+import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
+import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { builder, type FieldRules } from './builder.ts';
 
 const RepairStateType = builder.enumType('RepairState', {

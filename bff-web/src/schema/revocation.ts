@@ -1,5 +1,3 @@
-import { limits } from '@grapevine/shared/contracts/limits.ts';
-import { operations } from '@grapevine/shared/contracts/operations.ts';
 import {
   type RecordedRevocation,
   type RevocationsResponse,
@@ -7,8 +5,10 @@ import {
   revocationKinds,
   revokedIdSchema,
   revokeRequestSchema,
-} from '@grapevine/shared/contracts/revocation.ts';
-import { parseInput } from '@grapevine/shared/http/parse.ts';
+} from '@grapevine/shared/contracts/edge/revocation.ts';
+import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
+import { limits } from '@grapevine/shared/contracts/limits.ts';
+import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { builder, type FieldRules } from './builder.ts';
 
 const RevocationKindType = builder.enumType('RevocationKind', {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { scopes } from '@grapevine/shared/identity/scopes.ts';
+import { scopes } from '@grapevine/shared/contracts/scopes.ts';
 import { isObjectType, parse, print, printSchema, validate } from 'graphql';
 import { examples } from '../http/graphiql.ts';
 import { schema } from './schema.ts';

@@ -1,5 +1,5 @@
-import type { MessageFilter } from '@grapevine/shared/contracts/message-filter.ts';
-import { parseSelection, type Selection } from '@grapevine/shared/contracts/selection.ts';
+import type { MessageFilter } from '@grapevine/shared/contracts/messages/message-filter.ts';
+import { parseSelection, type Selection } from '@grapevine/shared/contracts/messages/selection.ts';
 import { builder } from './builder.ts';
 
 const description = 'Only messages that have all of these values.';

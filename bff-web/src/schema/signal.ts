@@ -1,5 +1,5 @@
+import type { Signal } from '@grapevine/shared/bff/presence/watched-topics.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
-import type { Signal } from '@grapevine/shared/presence/watched-topics.ts';
 import { builder, type FieldRules } from './builder.ts';
 
 const SignalType = builder.objectRef<Signal>('Signal').implement({

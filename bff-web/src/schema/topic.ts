@@ -1,8 +1,8 @@
-import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
+import type { Caller } from '@grapevine/shared/bff/cluster-client/caller.ts';
+import { requireTopicName } from '@grapevine/shared/contracts/messages/topic-name.ts';
+import { requireTopicPattern } from '@grapevine/shared/contracts/messages/topic-pattern.ts';
 import type { Topic, TopicsResponse } from '@grapevine/shared/contracts/node-api.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
-import { requireTopicName } from '@grapevine/shared/contracts/topic-name.ts';
-import { requireTopicPattern } from '@grapevine/shared/contracts/topic-pattern.ts';
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import { hlcHexMs } from '@grapevine/shared/log/hlc.ts';
 import { builder, type FieldRules } from './builder.ts';

@@ -1,5 +1,5 @@
 import type { ResponseOf } from '@grapevine/shared/contracts/operations.ts';
-import type { WaitingMessage } from '@grapevine/shared/contracts/queue-api.ts';
+import type { WaitingMessage } from '@grapevine/shared/contracts/queues/queue-api.ts';
 import { builder } from './builder.ts';
 import { readSize } from './page-arguments.ts';
 import { groupOf, inspectionRules, pageInfoOf, QueueGroupType } from './queue-group.ts';

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { windowSize } from '@grapevine/shared/contracts/link.ts';
+import { windowSize } from '@grapevine/shared/contracts/edge/link.ts';
 import type { WebSocket } from 'ws';
 import type { ClientSocket, SocketListener } from './client-socket.ts';
 

@@ -5,7 +5,7 @@ import {
   gatewayCommandsSchema,
   sizeInWindow,
   windowSize,
-} from '@grapevine/shared/contracts/link.ts';
+} from '@grapevine/shared/contracts/edge/link.ts';
 import { CommandBatch } from '@grapevine/shared/web-sockets/command-batch.ts';
 import type { WebSocket } from 'ws';
 import type { ClientSocket, SocketListener } from './client-socket.ts';
@@ -19,7 +19,7 @@ export interface SocketRequest {
 /** Decides on a request: throws to refuse it, or calls `accept` with a subprotocol and serves the returned socket. */
 export type OpenSocket = (request: SocketRequest, accept: (protocol: string) => ClientSocket) => void;
 
-/** The BFF's end of a link (`shared/src/contracts/link.ts`). Its sockets close with it. */
+/** The BFF's end of a link (`shared/src/contracts/edge/link.ts`). Its sockets close with it. */
 export class GatewayLink {
   readonly #webSocket: WebSocket;
   readonly #open: OpenSocket;

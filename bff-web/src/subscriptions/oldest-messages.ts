@@ -1,15 +1,15 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
-import type { ClusterClient } from '@grapevine/shared/cluster-client/cluster-client.ts';
-import type { TopicChanges, TopicState } from '@grapevine/shared/cluster-client/topic-changes.ts';
-import { decodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
+import type { Caller } from '@grapevine/shared/bff/cluster-client/caller.ts';
+import type { ClusterClient } from '@grapevine/shared/bff/cluster-client/cluster-client.ts';
+import type { TopicChanges, TopicState } from '@grapevine/shared/bff/cluster-client/streams/topic-changes.ts';
+import type { Shares } from '@grapevine/shared/bff/shares/shares.ts';
+import { decodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Identity } from '@grapevine/shared/identity/identity.ts';
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import { hlcHexMs } from '@grapevine/shared/log/hlc.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { isEndUser } from '@grapevine/shared/shares/end-user.ts';
-import type { Shares } from '@grapevine/shared/shares/shares.ts';
 
 /** Time between two rounds, in milliseconds. Nodes erase expired messages once a second. */
 const roundMs = 1_000;

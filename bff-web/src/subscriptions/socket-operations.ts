@@ -1,7 +1,7 @@
-import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
+import type { Caller } from '@grapevine/shared/bff/cluster-client/caller.ts';
+import type { Shares } from '@grapevine/shared/bff/shares/shares.ts';
 import { GrapevineError, toGrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { isEndUser } from '@grapevine/shared/shares/end-user.ts';
-import type { Shares } from '@grapevine/shared/shares/shares.ts';
 import { type ExecutionResult, GraphQLError, getOperationAST } from 'graphql';
 import type { SubscribePayload } from 'graphql-ws';
 import type { GraphQLParams } from 'graphql-yoga';

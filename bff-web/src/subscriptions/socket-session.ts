@@ -1,6 +1,6 @@
-import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
-import { slowReader } from '@grapevine/shared/cluster-client/read-timeout.ts';
-import { isDeeperThan } from '@grapevine/shared/contracts/json-depth.ts';
+import type { Caller } from '@grapevine/shared/bff/cluster-client/caller.ts';
+import { slowReader } from '@grapevine/shared/bff/cluster-client/streams/read-timeout.ts';
+import { isDeeperThan } from '@grapevine/shared/contracts/input/json-depth.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { MessageBudget, messagesPerSecond, tryAgainLater } from '@grapevine/shared/web-sockets/message-budget.ts';

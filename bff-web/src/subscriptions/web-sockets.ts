@@ -1,7 +1,7 @@
 import { type IncomingMessage, type Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
-import { linkHeader, linkPath } from '@grapevine/shared/contracts/link.ts';
+import type { Caller } from '@grapevine/shared/bff/cluster-client/caller.ts';
+import { linkHeader, linkPath } from '@grapevine/shared/contracts/edge/link.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { requestIdOf, sendProblem } from '@grapevine/shared/http/problem-handler.ts';
 import type { IdentityVerifier } from '@grapevine/shared/identity/identity.ts';

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
-import { type CompactionResult, compactionLineSchema } from '@grapevine/shared/contracts/compaction.ts';
+import { type CompactionResult, compactionLineSchema } from '@grapevine/shared/contracts/cluster/compaction.ts';
 import type { Command } from 'commander';
 import { dataDirOf, defaultDataDir } from '../calls/target.ts';
 import { CommandError } from '../command-error.ts';

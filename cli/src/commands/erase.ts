@@ -1,6 +1,6 @@
 import { documents } from '@grapevine/client/documents.ts';
-import { hashSchema, tokenSchema } from '@grapevine/shared/contracts/identifiers.ts';
-import { jobAuthorHeader } from '@grapevine/shared/contracts/queue-headers.ts';
+import { hashSchema, tokenSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
+import { jobAuthorHeader } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { type Command, InvalidArgumentError } from 'commander';
 import { z } from 'zod';
 import { type GatewayClient, gatewayFor } from '../calls/gateway-client.ts';

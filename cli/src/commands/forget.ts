@@ -1,4 +1,4 @@
-import { originSchema } from '@grapevine/shared/contracts/identifiers.ts';
+import { originSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { memberStateSchema } from '@grapevine/shared/contracts/node-api.ts';
 import type { Command } from 'commander';
 import { z } from 'zod';

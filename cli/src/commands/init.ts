@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import { resolve } from 'node:path';
 import { loadConfig } from '@grapevine/shared/config/load.ts';
-import { scopes } from '@grapevine/shared/identity/scopes.ts';
+import { scopes } from '@grapevine/shared/contracts/scopes.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import { type Command, InvalidArgumentError } from 'commander';

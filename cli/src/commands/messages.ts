@@ -1,6 +1,6 @@
 import { documents, placedDocuments } from '@grapevine/client/documents.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
-import { requireTopicName } from '@grapevine/shared/contracts/topic-name.ts';
+import { requireTopicName } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import type { Command } from 'commander';
 import { z } from 'zod';
 import { gatewayFor } from '../calls/gateway-client.ts';

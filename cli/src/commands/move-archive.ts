@@ -5,7 +5,7 @@ import { createInterface } from 'node:readline';
 import type { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { loadConfig } from '@grapevine/shared/config/load.ts';
-import { type MoveReport, moveReportSchema } from '@grapevine/shared/contracts/archive-move.ts';
+import { type MoveReport, moveReportSchema } from '@grapevine/shared/contracts/cluster/archive-move.ts';
 import type { Command } from 'commander';
 import { CommandError } from '../command-error.ts';
 import type { Context } from '../context.ts';

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
-import { tokenSchema } from '@grapevine/shared/contracts/identifiers.ts';
+import { tokenSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
-import { requireTopicName, topicSegment } from '@grapevine/shared/contracts/topic-name.ts';
+import { requireTopicName, topicSegment } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import type { ShownMessage } from '@grapevine/shared/verifier/shown-message.ts';
 import { verifyMessageProof } from '@grapevine/shared/verifier/verify-message.ts';
 import { type Command, InvalidArgumentError, Option } from 'commander';

@@ -1,4 +1,8 @@
-import { type OriginRepair, type RepairReport, repairReportSchema } from '@grapevine/shared/contracts/repair.ts';
+import {
+  type OriginRepair,
+  type RepairReport,
+  repairReportSchema,
+} from '@grapevine/shared/contracts/cluster/repair.ts';
 import type { Command } from 'commander';
 import { z } from 'zod';
 import { gatewayFor } from '../calls/gateway-client.ts';

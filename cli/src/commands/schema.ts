@@ -1,5 +1,5 @@
 import { limits } from '@grapevine/shared/contracts/limits.ts';
-import { topicSegment } from '@grapevine/shared/contracts/topic-name.ts';
+import { topicSegment } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import type { Command } from 'commander';
 import { z } from 'zod';
 import { gatewayFor } from '../calls/gateway-client.ts';

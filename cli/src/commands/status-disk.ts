@@ -1,5 +1,5 @@
-import type { DiskUsage, NodeSpace } from '@grapevine/shared/contracts/node-space.ts';
-import { whenFull } from '@grapevine/shared/contracts/space-words.ts';
+import type { DiskUsage, NodeSpace } from '@grapevine/shared/contracts/cluster/node-space.ts';
+import { whenFull } from '@grapevine/shared/contracts/cluster/space-words.ts';
 import { byteSize } from '../terminal/byte-size.ts';
 import { formatDuration } from '../terminal/duration.ts';
 import { printableLine } from '../terminal/printable.ts';

@@ -1,8 +1,8 @@
-import type { CellList } from '@grapevine/shared/contracts/cells.ts';
-import { hashSchema, originSchema } from '@grapevine/shared/contracts/identifiers.ts';
+import { nodeSpaceFields, nodeSpaceSchema } from '@grapevine/shared/contracts/cluster/node-space.ts';
+import { spaceWarnings } from '@grapevine/shared/contracts/cluster/space-words.ts';
+import type { CellList } from '@grapevine/shared/contracts/edge/cells.ts';
+import { hashSchema, originSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { type CatchUp, catchUpSchema, memberStateSchema } from '@grapevine/shared/contracts/node-api.ts';
-import { nodeSpaceFields, nodeSpaceSchema } from '@grapevine/shared/contracts/node-space.ts';
-import { spaceWarnings } from '@grapevine/shared/contracts/space-words.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import type { Command } from 'commander';
 import { z } from 'zod';

@@ -1,6 +1,6 @@
 import { documents, placedDocuments } from '@grapevine/client/documents.ts';
 import { anyTopicOf } from '@grapevine/client/reading/selection.ts';
-import { namedTopics, parseSelection } from '@grapevine/shared/contracts/selection.ts';
+import { namedTopics, parseSelection } from '@grapevine/shared/contracts/messages/selection.ts';
 import type { Command } from 'commander';
 import { z } from 'zod';
 import { gatewayFor } from '../calls/gateway-client.ts';

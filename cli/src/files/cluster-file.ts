@@ -1,6 +1,6 @@
 import { readFile, rm } from 'node:fs/promises';
+import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { parseInput } from '@grapevine/shared/http/parse.ts';
 import { z } from 'zod';
 import { writePrivateFile } from './private-file.ts';
 

@@ -2,9 +2,9 @@
 import { readFile } from 'node:fs/promises';
 import { basename } from 'node:path';
 import { parseWritten } from '@grapevine/shared/config/parse-written.ts';
+import { describeIssues } from '@grapevine/shared/contracts/input/parse.ts';
 import { decodeText } from '@grapevine/shared/files/decode-text.ts';
 import { maxFileBytes } from '@grapevine/shared/files/watched-files.ts';
-import { describeIssues } from '@grapevine/shared/http/parse.ts';
 import { type ApiKeyEntry, apiKeyFileSchema } from '@grapevine/shared/identity/api-key.ts';
 import { revocationFileSchema } from '@grapevine/shared/identity/revocation-file.ts';
 import { z } from 'zod';

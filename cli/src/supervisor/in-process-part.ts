@@ -1,9 +1,9 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { loadConfig } from '@grapevine/shared/config/load.ts';
 import { stopAll } from '@grapevine/shared/process/lifecycle.ts';
-import type { Service, StartedService } from '@grapevine/shared/process/run-service.ts';
-import { LogOutput } from '@grapevine/shared/telemetry/log-output.ts';
-import { createLogger, flushLog } from '@grapevine/shared/telemetry/logging.ts';
+import { LogOutput } from '@grapevine/shared/process/log-output.ts';
+import { createLogger, flushLog } from '@grapevine/shared/process/logging.ts';
+import type { Service, StartedService } from '@grapevine/shared/service/run-service.ts';
 import type { Logger } from 'pino';
 import { defaultRestartPolicy, nextDelay } from './backoff.ts';
 import { openLog } from './log-file.ts';

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { errorFromProblem } from '@grapevine/shared/errors/problem.ts';
+import { errorFromProblem } from '@grapevine/shared/contracts/problem.ts';
 import { connectionError } from '@grapevine/shared/http/connection-error.ts';
 import type { PeerFetch } from '@grapevine/shared/http-client/peer-fetch.ts';
 

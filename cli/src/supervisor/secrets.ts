@@ -1,5 +1,5 @@
 import { chmod, readFile } from 'node:fs/promises';
-import { toBase64Url } from '@grapevine/shared/contracts/base64url.ts';
+import { toBase64Url } from '@grapevine/shared/encoding/base64url.ts';
 import { makeFolder } from '@grapevine/shared/files/make-folder.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import { writePrivateFile } from '../files/private-file.ts';

@@ -1,4 +1,4 @@
-import { type MessageFilter, normalFilter } from '@grapevine/shared/contracts/message-filter.ts';
+import { type MessageFilter, normalFilter } from '@grapevine/shared/contracts/messages/message-filter.ts';
 import type { Command } from 'commander';
 import { addHeader } from './header-option.ts';
 

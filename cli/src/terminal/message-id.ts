@@ -1,4 +1,4 @@
-import { hashSchema } from '@grapevine/shared/contracts/identifiers.ts';
+import { hashSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { InvalidArgumentError } from 'commander';
 
 /** Parses an argument that is the id of a message. */

@@ -1,4 +1,4 @@
-import { originSchema } from '@grapevine/shared/contracts/identifiers.ts';
+import { originSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { InvalidArgumentError } from 'commander';
 
 /** Parses an option that names an origin and can be repeated. */

@@ -1,7 +1,7 @@
 import { cellName } from '@grapevine/shared/config/fields.ts';
+import { type GrantedScope, isGrantedScope, maxScopesLength, scopes } from '@grapevine/shared/contracts/scopes.ts';
 import { maxOwnScopes } from '@grapevine/shared/identity/api-key.ts';
 import { isOwnScope } from '@grapevine/shared/identity/own-scopes.ts';
-import { type GrantedScope, isGrantedScope, maxScopesLength, scopes } from '@grapevine/shared/identity/scopes.ts';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { CommandError } from '../command-error.ts';
 import { exitCodes } from '../exit-codes.ts';

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
-import { toBase64Url } from '@grapevine/shared/contracts/base64url.ts';
+import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
+import { toBase64Url } from '@grapevine/shared/encoding/base64url.ts';
 import { decodeText } from '@grapevine/shared/files/decode-text.ts';
-import { parseInput } from '@grapevine/shared/http/parse.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import { calculateJwkThumbprint, exportJWK, generateKeyPair, type JWK } from 'jose';
 import { z } from 'zod';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { decodeToken, encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
+import { decodeToken, encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { Coverage, combineTokens, tokenOfPlace } from './consistency.ts';
 
 const a = '0'.repeat(32);

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
-import { decodeToken, encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
+import { decodeToken, encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { simulateTime } from '@grapevine/test/fixtures/simulated-time.ts';
 import { connect } from '../connect.ts';
 import { MessageWindow } from '../react/message-window.ts';

@@ -1,6 +1,11 @@
-import { decodeToken, encodeToken, isClosing, type Vector } from '@grapevine/shared/contracts/consistency-token.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { stateWaitMs } from '@grapevine/shared/contracts/node-api.ts';
+import {
+  decodeToken,
+  encodeToken,
+  isClosing,
+  type Vector,
+} from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { NodeFacade } from '../node-facade.ts';
 

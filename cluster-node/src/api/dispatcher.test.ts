@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodeRequest } from '@grapevine/shared/contracts/encode-request.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
-import { scopes } from '@grapevine/shared/identity/scopes.ts';
+import { scopes } from '@grapevine/shared/contracts/scopes.ts';
 import { FakeNode } from '@grapevine/test/fixtures/fake-node.ts';
 import { clusterKeys, vouched } from '@grapevine/test/fixtures/node-http.ts';
 

@@ -1,8 +1,8 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { parse as parseQuery } from 'node:querystring';
+import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import type { Command, DecodedRequest, Operation, SentResponse } from '@grapevine/shared/contracts/operation.ts';
 import { type OperationName, type Operations, operations, scopesOf } from '@grapevine/shared/contracts/operations.ts';
-import { parseInput } from '@grapevine/shared/http/parse.ts';
 import { readJson } from '@grapevine/shared/http/read-json.ts';
 import { type Identity, type IdentityVerifier, requireScope } from '@grapevine/shared/identity/identity.ts';
 import type { Request, RequestHandler, Router } from 'express';

@@ -1,6 +1,6 @@
-import type { PublishBatchResponse } from '@grapevine/shared/contracts/publish-batch.ts';
+import type { PublishBatchResponse } from '@grapevine/shared/contracts/messages/publish-batch.ts';
+import { problemOf } from '@grapevine/shared/contracts/problem.ts';
 import type { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { problemOf } from '@grapevine/shared/errors/problem.ts';
 import type { Identity, IdentityVerifier } from '@grapevine/shared/identity/identity.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Histogram } from 'prom-client';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
-import { problemContentType, problemSchema } from '@grapevine/shared/errors/problem.ts';
+import { problemContentType, problemSchema } from '@grapevine/shared/contracts/problem.ts';
 import { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
 import { fixedKey } from '@grapevine/shared/identity/identity-keys.fixture.ts';
 import { ManualClock, systemClock } from '@grapevine/shared/ports/clock.ts';

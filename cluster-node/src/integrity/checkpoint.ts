@@ -1,6 +1,6 @@
 /** Heads in the format of transparency logs: https://c2sp.org/tlog-checkpoint, in a https://c2sp.org/signed-note. */
 import { createHash } from 'node:crypto';
-import type { Checkpoint } from '@grapevine/shared/contracts/audit.ts';
+import type { Checkpoint } from '@grapevine/shared/contracts/cluster/audit.ts';
 import type { Head, HeadSigner } from '@grapevine/shared/log/head.ts';
 
 /** The signature type of Ed25519. */

@@ -1,4 +1,4 @@
-import { isDeeperThan } from '@grapevine/shared/contracts/json-depth.ts';
+import { isDeeperThan } from '@grapevine/shared/contracts/input/json-depth.ts';
 import { type Check, type Compiler, every, isolated, type Keywords } from './check.ts';
 import { childKeywords } from './child-keywords.ts';
 import { Effort } from './effort.ts';

@@ -1,5 +1,5 @@
 /** Everything about schemas that needs the validator. */
-import type { JsonSchema } from '@grapevine/shared/contracts/message-schema.ts';
+import type { JsonSchema } from '@grapevine/shared/contracts/messages/message-schema.ts';
 import { canonical } from './canonical.ts';
 import { type Incompatibility, incompatibilityOf } from './compatibility.ts';
 import { compileSchema, type Validator } from './compile-schema.ts';

@@ -1,7 +1,11 @@
-import { encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
-import { isJsonType } from '@grapevine/shared/contracts/json-type.ts';
-import type { Draft } from '@grapevine/shared/contracts/message.ts';
-import type { JsonSchema, SetSchemaRequest, SetSchemaResponse } from '@grapevine/shared/contracts/message-schema.ts';
+import { isJsonType } from '@grapevine/shared/contracts/messages/json-type.ts';
+import type { Draft } from '@grapevine/shared/contracts/messages/message.ts';
+import type {
+  JsonSchema,
+  SetSchemaRequest,
+  SetSchemaResponse,
+} from '@grapevine/shared/contracts/messages/message-schema.ts';
+import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { LRUCache } from 'lru-cache';
 import type { PublishOutcome, WriteConcern } from '../publisher.ts';

@@ -5,7 +5,7 @@ import {
   type MemberList,
   type RelayedMember,
   type RelayUpdate,
-} from '@grapevine/shared/contracts/relay.ts';
+} from '@grapevine/shared/contracts/cluster/relay.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { listedOf } from './listed-members.ts';
 

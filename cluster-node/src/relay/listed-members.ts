@@ -1,4 +1,4 @@
-import { listedMembers, type RelayedMember } from '@grapevine/shared/contracts/relay.ts';
+import { listedMembers, type RelayedMember } from '@grapevine/shared/contracts/cluster/relay.ts';
 
 /** Sessions of one principal that are listed before further ones of any: a person has a few devices and tabs. */
 const placesPerPrincipal = 5;

@@ -1,4 +1,4 @@
-import type { RelayEvent, RelayUpdate } from '@grapevine/shared/contracts/relay.ts';
+import type { RelayEvent, RelayUpdate } from '@grapevine/shared/contracts/cluster/relay.ts';
 import type { Clock, Timer } from '@grapevine/shared/ports/clock.ts';
 import { ListCopies } from './list-copies.ts';
 

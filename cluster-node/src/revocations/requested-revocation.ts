@@ -1,4 +1,4 @@
-import { latestMs, type Revocation, type RevokeRequest } from '@grapevine/shared/contracts/revocation.ts';
+import { latestMs, type Revocation, type RevokeRequest } from '@grapevine/shared/contracts/edge/revocation.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { tokenDigest } from '@grapevine/shared/identity/token-digest.ts';
 import { z } from 'zod';

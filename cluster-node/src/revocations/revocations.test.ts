@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { revocationLimits } from '@grapevine/shared/contracts/revocation.ts';
+import { revocationLimits } from '@grapevine/shared/contracts/edge/revocation.ts';
 import { packHlc } from '@grapevine/shared/log/hlc.ts';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { LoggedRevocations } from '../storage/views/logged-revocations.ts';

@@ -1,5 +1,3 @@
-import { limits } from '@grapevine/shared/contracts/limits.ts';
-import type { Member } from '@grapevine/shared/contracts/node-api.ts';
 import {
   type FollowRequest,
   type FollowResponse,
@@ -9,7 +7,9 @@ import {
   type RevokeRequest,
   type RevokeResponse,
   revocationLimits,
-} from '@grapevine/shared/contracts/revocation.ts';
+} from '@grapevine/shared/contracts/edge/revocation.ts';
+import { limits } from '@grapevine/shared/contracts/limits.ts';
+import type { Member } from '@grapevine/shared/contracts/node-api.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { PublishOutcome, WriteConcern } from '../publisher.ts';

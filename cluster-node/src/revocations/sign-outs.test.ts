@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
-import { createLogger } from '@grapevine/shared/telemetry/logging.ts';
+import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/origin-log.ts';
 import { nodeTreeHash } from '../replication/crypto/node-tree-hash.ts';
 import { RecordEraser } from '../storage/retention/record-eraser.ts';

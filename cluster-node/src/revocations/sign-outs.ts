@@ -1,4 +1,4 @@
-import { isObsolete } from '@grapevine/shared/contracts/revocation.ts';
+import { isObsolete } from '@grapevine/shared/contracts/edge/revocation.ts';
 import { revocationsTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { ExpiringRecords } from '../storage/retention/record-eraser.ts';
 import { revocationIn } from '../storage/views/revocation-record.ts';

@@ -1,8 +1,8 @@
 import type { Config } from '@grapevine/shared/config/schema.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
-import type { StartedService } from '@grapevine/shared/process/run-service.ts';
+import { openTracing } from '@grapevine/shared/service/open-tracing.ts';
+import type { StartedService } from '@grapevine/shared/service/run-service.ts';
 import { createMetrics } from '@grapevine/shared/telemetry/metrics.ts';
-import { openTracing } from '@grapevine/shared/telemetry/tracing/open-tracing.ts';
 import type { Logger } from 'pino';
 import { type NodeHttpOptions, startNodeHttp } from '../api/server.ts';
 import type { ClusterNode } from '../cluster-node.ts';

@@ -3,8 +3,8 @@
  * acknowledged segment without a head. Ed25519 is deterministic, so signing it now gives the bytes that clients and peers have seen.
  */
 import { join } from 'node:path';
+import { equalBytes, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { makeFolder } from '@grapevine/shared/files/make-folder.ts';
-import { equalBytes, toHex } from '@grapevine/shared/log/bytes.ts';
 import { type Entry, encodeEntry } from '@grapevine/shared/log/entry.ts';
 import { isInternalTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { Logger } from 'pino';

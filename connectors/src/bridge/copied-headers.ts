@@ -1,13 +1,13 @@
 import { encodingHeader } from '@grapevine/client/binary-body.ts';
 import type { Job } from '@grapevine/client/connect.ts';
-import type { Draft, EveryField } from '@grapevine/shared/contracts/message.ts';
+import type { Draft, EveryField } from '@grapevine/shared/contracts/messages/message.ts';
 import {
   groupHeader,
   jobAuthorHeader,
   jobKeyHeader,
   runHeader,
   timeHeaders,
-} from '@grapevine/shared/contracts/queue-headers.ts';
+} from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { pathHeader } from './path.ts';
 
 /** The headers in which a copy describes its original. */

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import type { Job } from '@grapevine/client/connect.ts';
-import { idOfRun } from '@grapevine/shared/contracts/queue-headers.ts';
+import { idOfRun } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import type { ReshapedJob } from '../expressions/reshape-job.ts';
 
 /**

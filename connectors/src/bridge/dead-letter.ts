@@ -1,12 +1,12 @@
 import type { Publication } from '@grapevine/client/connect.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
+import { longestTopicName } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import {
   deadLetterHeaders,
   deadLetterTopic,
   deadOriginHeader,
   timeHeaders,
-} from '@grapevine/shared/contracts/queue-headers.ts';
-import { longestTopicName } from '@grapevine/shared/contracts/topic-name.ts';
+} from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import type { Draft } from './incoming-drafts.ts';
 
 /** `json` or `empty` if the dead letter does not have the form of the message. */

@@ -1,6 +1,6 @@
 import { type Grapevine, GrapevineError, type Publication } from '@grapevine/client/connect.ts';
-import { pause } from '@grapevine/shared/cluster-client/pause.ts';
 import type { IncomingConfig } from '@grapevine/shared/config/schema.ts';
+import { pause } from '@grapevine/shared/resilience/pause.ts';
 import type { Logger } from 'pino';
 import { deadLetterForms } from './dead-letter.ts';
 import type { Draft } from './incoming-drafts.ts';

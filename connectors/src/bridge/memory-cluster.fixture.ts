@@ -1,5 +1,5 @@
 import { GrapevineError, type PageOptions, type Publication, type PublishResult } from '@grapevine/client/connect.ts';
-import { draftSchema } from '@grapevine/shared/contracts/message.ts';
+import { draftSchema } from '@grapevine/shared/contracts/messages/message.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { recordingLog } from '@grapevine/test/fixtures/recording-log.ts';

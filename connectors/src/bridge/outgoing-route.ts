@@ -6,13 +6,13 @@ import {
   type Queue,
   RetryLater,
 } from '@grapevine/client/connect.ts';
-import { pause } from '@grapevine/shared/cluster-client/pause.ts';
 import type { OutgoingConfig } from '@grapevine/shared/config/schema.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import { jitteredBackoffMs } from '@grapevine/shared/resilience/backoff.ts';
+import { pause } from '@grapevine/shared/resilience/pause.ts';
 import type { Logger } from 'pino';
 import type { Evaluate } from '../expressions/evaluator-pool.ts';
 import { reshapeJob } from '../expressions/reshape-job.ts';

@@ -1,10 +1,10 @@
 import type { Grapevine } from '@grapevine/client/connect.ts';
-import { pause } from '@grapevine/shared/cluster-client/pause.ts';
 import type { OutgoingConfig } from '@grapevine/shared/config/schema.ts';
-import { matchesTopic } from '@grapevine/shared/contracts/topic-pattern.ts';
+import { matchesTopic } from '@grapevine/shared/contracts/messages/topic-pattern.ts';
 import { isInternalTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
+import { pause } from '@grapevine/shared/resilience/pause.ts';
 import type { Logger } from 'pino';
 import { ConfiguredParts } from '../worker-service/configured-parts.ts';
 import type { OutgoingReport } from './outgoing-route.ts';

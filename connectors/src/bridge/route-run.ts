@@ -1,7 +1,7 @@
-import { pause } from '@grapevine/shared/cluster-client/pause.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import { jitteredBackoffMs } from '@grapevine/shared/resilience/backoff.ts';
+import { pause } from '@grapevine/shared/resilience/pause.ts';
 import type { Logger } from 'pino';
 import { routeBackoff } from './backoff.ts';
 import type { RouteMetrics } from './route-metrics.ts';

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto';
 import type { Grapevine } from '@grapevine/client/connect.ts';
 import type { OutgoingConfig, RouteConfig } from '@grapevine/shared/config/schema.ts';
-import { longestTopicName } from '@grapevine/shared/contracts/topic-name.ts';
+import { longestTopicName } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { Logger } from 'pino';

@@ -1,6 +1,6 @@
 import { encodingHeader } from '@grapevine/client/binary-body.ts';
 import { type Job, JobRejected } from '@grapevine/client/connect.ts';
-import { idOfRun, runHeader } from '@grapevine/shared/contracts/queue-headers.ts';
+import { idOfRun, runHeader } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import type { Evaluate } from './evaluator-pool.ts';
 
 export interface ReshapedJob extends Job {

@@ -6,12 +6,12 @@ import {
   type Queue,
   RetryLater,
 } from '@grapevine/client/connect.ts';
-import { pause } from '@grapevine/shared/cluster-client/pause.ts';
 import type { EndpointConfig } from '@grapevine/shared/config/schema.ts';
-import { idOfRun } from '@grapevine/shared/contracts/queue-headers.ts';
+import { idOfRun } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
+import { pause } from '@grapevine/shared/resilience/pause.ts';
 import type { Logger } from 'pino';
 import type { Evaluate } from '../expressions/evaluator-pool.ts';
 import { reshapeJob } from '../expressions/reshape-job.ts';

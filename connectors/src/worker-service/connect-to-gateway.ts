@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import { connect, type Grapevine, GrapevineError } from '@grapevine/client/connect.ts';
-import { cellHeader } from '@grapevine/shared/contracts/cells.ts';
+import { cellHeader } from '@grapevine/shared/contracts/edge/cells.ts';
 import { decodeText } from '@grapevine/shared/files/decode-text.ts';
 
 /** Where a service reaches the gateway, and the file with its token or API key. */

@@ -1,9 +1,9 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { serveHealth } from '@grapevine/shared/http/health.ts';
 import { type ListeningServer, listen } from '@grapevine/shared/http/listen.ts';
 import { sendProblem } from '@grapevine/shared/http/problem-handler.ts';
 import { release } from '@grapevine/shared/process/release.ts';
+import { serveHealth } from '@grapevine/shared/service/health.ts';
 import { Registry } from 'prom-client';
 import { type Purge, parsePurge } from '../cache/purge.ts';
 import type { CacheStatus } from '../cache/response-cache.ts';

@@ -1,7 +1,7 @@
 import { timingSafeEqual } from 'node:crypto';
+import { distinctScopes } from '@grapevine/shared/contracts/scopes.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { apiKeyFileSchema, apiKeyHash, apiKeyIdOf } from '@grapevine/shared/identity/api-key.ts';
-import { distinctScopes } from '@grapevine/shared/identity/scopes.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { CellAssignment } from '../cells/cell-assignment.ts';
 import { readCredentials, unusableCredentials } from './credential-file.ts';

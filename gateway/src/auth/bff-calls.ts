@@ -1,6 +1,6 @@
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
+import { errorFromProblem } from '@grapevine/shared/contracts/problem.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { errorFromProblem } from '@grapevine/shared/errors/problem.ts';
 import type { OutgoingRequest } from '@grapevine/shared/http-client/exchange.ts';
 import type { z } from 'zod';
 import type { UpstreamInstance } from '../upstreams/upstream-instance.ts';

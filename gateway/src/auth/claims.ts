@@ -1,12 +1,12 @@
 import type { ClaimsConfig } from '@grapevine/shared/config/claims-schema.ts';
-import { isOwnScope } from '@grapevine/shared/identity/own-scopes.ts';
-import { fillScopeTemplate } from '@grapevine/shared/identity/scope-template.ts';
 import {
   distinctScopes,
   type GrantedScope,
   isGrantedScope,
   maxScopesLength,
-} from '@grapevine/shared/identity/scopes.ts';
+} from '@grapevine/shared/contracts/scopes.ts';
+import { isOwnScope } from '@grapevine/shared/identity/own-scopes.ts';
+import { fillScopeTemplate } from '@grapevine/shared/identity/scope-template.ts';
 import type { Caller, Claims } from './caller.ts';
 import { invalidToken } from './invalid-token.ts';
 import { type Issuer, qualified, reservedSubjectReason } from './issuers.ts';

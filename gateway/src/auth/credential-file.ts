@@ -1,6 +1,6 @@
 import { parseWritten } from '@grapevine/shared/config/parse-written.ts';
+import { describeIssues } from '@grapevine/shared/contracts/input/parse.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { describeIssues } from '@grapevine/shared/http/parse.ts';
 import type { z } from 'zod';
 
 /**

@@ -1,4 +1,3 @@
-import { pause } from '@grapevine/shared/cluster-client/pause.ts';
 import {
   followResponseSchema,
   gatewayPaths,
@@ -6,9 +5,10 @@ import {
   type RevocationPosition,
   revocationLimits,
   revokeResponseSchema,
-} from '@grapevine/shared/contracts/revocation.ts';
+} from '@grapevine/shared/contracts/edge/revocation.ts';
 import type { Identity } from '@grapevine/shared/identity/identity.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
+import { pause } from '@grapevine/shared/resilience/pause.ts';
 import type { Logger } from 'pino';
 import { type Bff, callSomeBff } from './bff-calls.ts';
 import { RevocationIndex } from './revocation-index.ts';

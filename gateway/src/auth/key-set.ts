@@ -1,5 +1,5 @@
-import { describeIssues } from '@grapevine/shared/http/parse.ts';
-import { issueMessage } from '@grapevine/shared/http/zod-messages.ts';
+import { describeIssues } from '@grapevine/shared/contracts/input/parse.ts';
+import { issueMessage } from '@grapevine/shared/contracts/input/zod-messages.ts';
 import { type CryptoKey, importJWK } from 'jose';
 import { z } from 'zod';
 import { readCredentials, unusableCredentials } from './credential-file.ts';

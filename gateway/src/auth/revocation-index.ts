@@ -1,4 +1,4 @@
-import { isObsolete, type Revocation } from '@grapevine/shared/contracts/revocation.ts';
+import { isObsolete, type Revocation } from '@grapevine/shared/contracts/edge/revocation.ts';
 import type { Revocable, Revocations } from './revocations.ts';
 
 /** Revocations from the log, by what they revoke. They can be added in any order, and repeatedly. */

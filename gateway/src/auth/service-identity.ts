@@ -1,5 +1,5 @@
 import { createPrivateKey, createPublicKey, hash, hkdfSync, type KeyObject, sign } from 'node:crypto';
-import { serviceIdentity } from '@grapevine/shared/contracts/service-identity.ts';
+import { serviceIdentity } from '@grapevine/shared/contracts/edge/service-identity.ts';
 import type { IdentityKeys } from '@grapevine/shared/identity/identity-keys.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { JWK } from 'jose';

@@ -1,5 +1,5 @@
+import { includesScope } from '@grapevine/shared/contracts/scopes.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { includesScope } from '@grapevine/shared/identity/scopes.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Session, Sessions } from '../sign-in/sessions.ts';
 import type { ApiKeyVerifier } from './api-keys.ts';

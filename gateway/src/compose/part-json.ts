@@ -1,8 +1,8 @@
 import { promisify } from 'node:util';
 import { brotliDecompress, unzip, zstdDecompress } from 'node:zlib';
+import { errorFromProblem } from '@grapevine/shared/contracts/problem.ts';
 import type { ErrorCode } from '@grapevine/shared/errors/catalogue.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { errorFromProblem } from '@grapevine/shared/errors/problem.ts';
 import type { ReceivedPart } from './part-response.ts';
 
 type Decompress = (body: Buffer, options: { maxOutputLength: number }) => Promise<Buffer>;

@@ -1,7 +1,7 @@
 import { type Server, STATUS_CODES } from 'node:http';
 import type { Duplex } from 'node:stream';
+import { problemHeaders, problemOf } from '@grapevine/shared/contracts/problem.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { problemHeaders, problemOf } from '@grapevine/shared/errors/problem.ts';
 import type { Logger } from 'pino';
 import { notEncoded } from '../routes/request-target.ts';
 import type { Pipelining } from '../steps/pipelining.ts';

@@ -1,7 +1,7 @@
-import { pause } from '@grapevine/shared/cluster-client/pause.ts';
 import type { RedisLimitsConfig } from '@grapevine/shared/config/schema.ts';
 import { redisFailure } from '@grapevine/shared/redis/redis-failure.ts';
 import { type RedisOptions, redisOptions } from '@grapevine/shared/redis/redis-server.ts';
+import { pause } from '@grapevine/shared/resilience/pause.ts';
 import { createClient } from '@redis/client';
 
 const limits = {

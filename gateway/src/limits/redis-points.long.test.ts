@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import type { RedisLimitsConfig } from '@grapevine/shared/config/schema.ts';
 import type { TlsFiles } from '@grapevine/shared/http/mutual-tls.ts';
-import { createLogger } from '@grapevine/shared/telemetry/logging.ts';
+import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { CertificateAuthority } from '@grapevine/test/fixtures/certificates.ts';
 import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';
 import { recordingLog } from '@grapevine/test/fixtures/recording-log.ts';

@@ -1,6 +1,6 @@
 import type { Agent, IncomingHttpHeaders } from 'node:http';
+import { linkHeader, linkPath } from '@grapevine/shared/contracts/edge/link.ts';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
-import { linkHeader, linkPath } from '@grapevine/shared/contracts/link.ts';
 import type { HostWatch } from '@grapevine/shared/http/host-watch.ts';
 import { requestIdHeader } from '@grapevine/shared/http/problem-handler.ts';
 import type { HttpRequestOptions } from '@grapevine/shared/http-client/exchange.ts';

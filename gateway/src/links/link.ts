@@ -1,4 +1,4 @@
-import { type BffCommand, bffCommandsSchema, type GatewayCommand } from '@grapevine/shared/contracts/link.ts';
+import { type BffCommand, bffCommandsSchema, type GatewayCommand } from '@grapevine/shared/contracts/edge/link.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { CommandBatch } from '@grapevine/shared/web-sockets/command-batch.ts';
 import { Heartbeat } from '@grapevine/shared/web-sockets/heartbeat.ts';
@@ -14,7 +14,7 @@ export interface LinkOwner {
   onEmpty(link: Link): void;
 }
 
-/** The gateway's end of a link (`shared/src/contracts/link.ts`). Its sockets close with it. */
+/** The gateway's end of a link (`shared/src/contracts/edge/link.ts`). Its sockets close with it. */
 export class Link implements SocketCarrier {
   readonly heartbeat = new Heartbeat();
   readonly clock: Clock;

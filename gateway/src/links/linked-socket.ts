@@ -1,5 +1,5 @@
 import type { Duplex } from 'node:stream';
-import { confirmedSize, type GatewayCommand, sizeInWindow, windowSize } from '@grapevine/shared/contracts/link.ts';
+import { confirmedSize, type GatewayCommand, sizeInWindow, windowSize } from '@grapevine/shared/contracts/edge/link.ts';
 import type { OutgoingRequest } from '@grapevine/shared/http-client/exchange.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Heartbeat } from '@grapevine/shared/web-sockets/heartbeat.ts';

@@ -6,7 +6,7 @@ import { after, test } from 'node:test';
 import { loadConfig } from '@grapevine/shared/config/load.ts';
 import type { Config } from '@grapevine/shared/config/schema.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
-import { createLogger } from '@grapevine/shared/telemetry/logging.ts';
+import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { Registry } from 'prom-client';
 import { ConfigReload } from './config-reload.ts';
 

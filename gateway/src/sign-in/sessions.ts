@@ -1,8 +1,8 @@
 import { hash, randomUUID } from 'node:crypto';
 import type { SignInConfig } from '@grapevine/shared/config/sign-in-schema.ts';
+import { grantedScopeSchema } from '@grapevine/shared/contracts/scopes.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { IdentityKeys } from '@grapevine/shared/identity/identity-keys.ts';
-import { grantedScopeSchema } from '@grapevine/shared/identity/scopes.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { LRUCache } from 'lru-cache';
 import type { Logger } from 'pino';

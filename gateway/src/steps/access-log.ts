@@ -1,5 +1,5 @@
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
-import { loggedMs, loggedPath } from '@grapevine/shared/telemetry/logging.ts';
+import { loggedMs, loggedPath } from '@grapevine/shared/process/logging.ts';
 import type { Logger } from 'pino';
 import type { GatewayMetrics } from '../admin/gateway-metrics.ts';
 import type { RequestContext, Step } from '../request-context.ts';

@@ -1,6 +1,6 @@
+import { scopes as builtInScopes } from '@grapevine/shared/contracts/scopes.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { hasScope } from '@grapevine/shared/identity/identity.ts';
-import { scopes as builtInScopes } from '@grapevine/shared/identity/scopes.ts';
 import type { Caller } from '../auth/caller.ts';
 import type { RequestContext, Step } from '../request-context.ts';
 

@@ -1,4 +1,4 @@
-import { cellHeader } from '@grapevine/shared/contracts/cells.ts';
+import { cellHeader } from '@grapevine/shared/contracts/edge/cells.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Cell } from '../cells/cell.ts';
 import type { EdgeRequest, Step } from '../request-context.ts';

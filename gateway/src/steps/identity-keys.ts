@@ -1,4 +1,4 @@
-import { serviceIdentity } from '@grapevine/shared/contracts/service-identity.ts';
+import { serviceIdentity } from '@grapevine/shared/contracts/edge/service-identity.ts';
 import type { IdentityKeys } from '@grapevine/shared/identity/identity-keys.ts';
 import { publicIdentityKeys } from '../auth/service-identity.ts';
 import type { Step } from '../request-context.ts';

@@ -1,4 +1,4 @@
-import { type CellList, cellsPath } from '@grapevine/shared/contracts/cells.ts';
+import { type CellList, cellsPath } from '@grapevine/shared/contracts/edge/cells.ts';
 import { requireScope } from '@grapevine/shared/identity/identity.ts';
 import type { Readiness } from '../admin/readiness.ts';
 import type { Cell } from '../cells/cell.ts';

@@ -4,7 +4,7 @@ import { IdentityVerifier } from '@grapevine/shared/identity/identity.ts';
 import { fixedKey } from '@grapevine/shared/identity/identity-keys.fixture.ts';
 import { type Clock, ManualClock, systemClock } from '@grapevine/shared/ports/clock.ts';
 import { systemRandom } from '@grapevine/shared/ports/random.ts';
-import { createLogger } from '@grapevine/shared/telemetry/logging.ts';
+import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { SignJWT } from 'jose';
 import { Registry } from 'prom-client';
 import { fixedTokenKeys } from '../auth/fixed-token-keys.fixture.ts';

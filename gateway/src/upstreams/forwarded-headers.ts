@@ -1,4 +1,5 @@
 import type { IncomingHttpHeaders } from 'node:http';
+import { linkHeader } from '@grapevine/shared/contracts/edge/link.ts';
 import {
   costHeader,
   gatewayCacheHeader,
@@ -7,7 +8,6 @@ import {
   sessionHeader,
   timeLeftHeader,
 } from '@grapevine/shared/contracts/headers.ts';
-import { linkHeader } from '@grapevine/shared/contracts/link.ts';
 import { requestIdHeader } from '@grapevine/shared/http/problem-handler.ts';
 import { traceparentHeader, tracestateHeader } from '@grapevine/shared/telemetry/tracing/traceparent.ts';
 import { withoutBearer } from '../auth/bearer-subprotocol.ts';

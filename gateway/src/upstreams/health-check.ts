@@ -1,6 +1,6 @@
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
+import { errorFromProblem } from '@grapevine/shared/contracts/problem.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { errorFromProblem } from '@grapevine/shared/errors/problem.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { Release } from '@grapevine/shared/process/release.ts';
 import { z } from 'zod';

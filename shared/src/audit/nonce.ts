@@ -1,4 +1,4 @@
-import { toHex } from '../log/bytes.ts';
+import { toHex } from '../encoding/bytes.ts';
 
 /** Returns 128 random bits in hex, for which no statement can have been recorded. Also runs in browsers. */
 export function randomNonce(): string {

@@ -1,4 +1,4 @@
-import { auditScopes } from '../contracts/audit.ts';
+import { auditScopes } from '../contracts/cluster/audit.ts';
 import { operations } from '../contracts/operations.ts';
 import type { RouteInput } from './route-schema.ts';
 

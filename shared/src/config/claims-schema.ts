@@ -1,7 +1,7 @@
 import { z } from 'zod';
+import { scopes } from '../contracts/scopes.ts';
 import { isOwnScope } from '../identity/own-scopes.ts';
 import { isScopeTemplate, templateProblem } from '../identity/scope-template.ts';
-import { scopes } from '../identity/scopes.ts';
 
 /** The name of a claim, or a path to a member inside it, such as `realm_access.roles`. */
 const claim = z.string().min(1).max(256);

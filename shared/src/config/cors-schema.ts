@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { cellHeader } from '../contracts/cells.ts';
+import { cellHeader } from '../contracts/edge/cells.ts';
 import { atomicHeader, consistencyHeader, inOrderHeader, sessionHeader } from '../contracts/headers.ts';
 
 /**

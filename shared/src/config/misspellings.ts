@@ -1,5 +1,5 @@
+import { scopes } from '../contracts/scopes.ts';
 import { isOwnScope } from '../identity/own-scopes.ts';
-import { scopes } from '../identity/scopes.ts';
 import { allRoutes } from './all-routes.ts';
 import type { ClaimsConfig } from './claims-schema.ts';
 import type { GatewayConfig } from './schema.ts';

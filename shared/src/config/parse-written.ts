@@ -1,5 +1,5 @@
 import type { z } from 'zod';
-import { issueMessage } from '../http/zod-messages.ts';
+import { issueMessage } from '../contracts/input/zod-messages.ts';
 
 /** `jitless`: compiling the schemas takes several times as long as reading a file with them once. */
 const options = { error: issueMessage, jitless: true } as const;

@@ -1,6 +1,6 @@
 import { z } from 'zod';
+import { scopes } from '../contracts/scopes.ts';
 import { isOwnScope } from '../identity/own-scopes.ts';
-import { scopes } from '../identity/scopes.ts';
 import { compose } from './compose-schema.ts';
 import { hostPattern } from './fields.ts';
 

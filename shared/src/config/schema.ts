@@ -1,7 +1,7 @@
 /** `grapevine.yaml`: one section per service. Every option states its unit and default, and what raising it costs. */
 import { z } from 'zod';
 import { limits } from '../contracts/limits.ts';
-import { topicPatternSchema } from '../contracts/topic-pattern.ts';
+import { topicPatternSchema } from '../contracts/messages/topic-pattern.ts';
 import { parsePeerAddress } from '../registry/peer-address.ts';
 import { archive } from './archive-schema.ts';
 import { bridge } from './bridge-schema.ts';

@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import { limits } from '../contracts/limits.ts';
-import { messageFilterSchema } from '../contracts/message-filter.ts';
-import { readableTopicSchema } from '../contracts/queue-api.ts';
+import { messageFilterSchema } from '../contracts/messages/message-filter.ts';
+import { readableTopicSchema } from '../contracts/queues/queue-api.ts';
 import { expressions } from './expressions-schema.ts';
 import { baseUrl, file, host, networks, port } from './fields.ts';
 

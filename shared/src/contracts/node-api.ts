@@ -3,14 +3,14 @@
  */
 
 import { z } from 'zod';
-import { boundedList } from './bounded-list.ts';
-import { expected } from './expected.ts';
-import { historyKinds } from './expired-history.ts';
-import { hashSchema, hlcSchema, originSchema, sizeSchema, tokenSchema } from './identifiers.ts';
+import { diskUsageSchema, pruningSchema } from './cluster/node-space.ts';
+import { boundedList } from './input/bounded-list.ts';
+import { expected } from './input/expected.ts';
+import { hashSchema, hlcSchema, originSchema, sizeSchema, tokenSchema } from './input/identifiers.ts';
 import { limits } from './limits.ts';
-import { messageSchema } from './message.ts';
-import { diskUsageSchema, pruningSchema } from './node-space.ts';
-import { publishRequestSchema } from './publish.ts';
+import { messageSchema } from './messages/message.ts';
+import { publishRequestSchema } from './messages/publish.ts';
+import { historyKinds } from './positions/expired-history.ts';
 
 export const eraseRequestSchema = z.strictObject({
   ids: boundedList(hashSchema, 1, limits.idsPerRead),

@@ -1,7 +1,7 @@
 /** What an entry of the table in `operations.ts` says, and the types that follow from it. */
 import type { z } from 'zod';
 import type { ErrorCode } from '../errors/catalogue.ts';
-import type { Scope } from '../identity/scopes.ts';
+import type { Scope } from './scopes.ts';
 
 /**
  * Which node gets a call. If that node fails, the call continues at another one as far as `repeatable` allows.

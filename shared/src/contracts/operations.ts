@@ -4,24 +4,16 @@
  */
 
 import { z } from 'zod';
-import { parseInput } from '../http/parse.ts';
-import type { Scope } from '../identity/scopes.ts';
 import { maxDepth } from '../merkle/locate-difference.ts';
-import { checkpointSchema, fullStatementSchema, nonceSchema } from './audit.ts';
-import { forgetRequestSchema, forgetResponseSchema } from './forget.ts';
-import { hashSchema, originSchema } from './identifiers.ts';
-import * as jobs from './job-api.ts';
-import * as control from './job-control-api.ts';
-import { limits } from './limits.ts';
-import { messageSchema } from './message.ts';
-import { messageCountSchema } from './message-count.ts';
-import * as schemas from './message-schema.ts';
-import * as api from './node-api.ts';
-import type { DecodedResponse, Operation, SentRequest } from './operation.ts';
-import { messageProofSchema } from './proof.ts';
-import { holdingsSchema, pruningStateSchema } from './pruning-api.ts';
-import { publishRequestSchema, publishResponseSchema } from './publish.ts';
-import { publishBatchResponseSchema, publishBatchSchema } from './publish-batch.ts';
+import { checkpointSchema, fullStatementSchema, nonceSchema } from './cluster/audit.ts';
+import { forgetRequestSchema, forgetResponseSchema } from './cluster/forget.ts';
+import { messageProofSchema } from './cluster/proof.ts';
+import { holdingsSchema, pruningStateSchema } from './cluster/pruning-api.ts';
+import { relayResponseSchema, relayUpdateSchema, sourceSchema } from './cluster/relay.ts';
+import { nodeNameSchema, repairReportSchema, repairRequestSchema, repairResponseMs } from './cluster/repair.ts';
+import * as revocation from './edge/revocation.ts';
+import { hashSchema, originSchema } from './input/identifiers.ts';
+import { parseInput } from './input/parse.ts';
 import {
   consistentQuery,
   flagParameter,
@@ -31,15 +23,23 @@ import {
   sizeParameter,
   textParameter,
   timeParameter,
-} from './query-parameters.ts';
-import * as queues from './queue-api.ts';
-import { relayResponseSchema, relayUpdateSchema, sourceSchema } from './relay.ts';
-import { nodeNameSchema, repairReportSchema, repairRequestSchema, repairResponseMs } from './repair.ts';
-import * as revocation from './revocation.ts';
-import { topicOfSegment } from './topic-name.ts';
-import { topicPatternSchema } from './topic-pattern.ts';
-import { wholeNumber } from './whole-number.ts';
-import { workBatchSchema } from './work-batch.ts';
+} from './input/query-parameters.ts';
+import { wholeNumber } from './input/whole-number.ts';
+import { limits } from './limits.ts';
+import { messageSchema } from './messages/message.ts';
+import { messageCountSchema } from './messages/message-count.ts';
+import * as schemas from './messages/message-schema.ts';
+import { publishRequestSchema, publishResponseSchema } from './messages/publish.ts';
+import { publishBatchResponseSchema, publishBatchSchema } from './messages/publish-batch.ts';
+import { topicOfSegment } from './messages/topic-name.ts';
+import { topicPatternSchema } from './messages/topic-pattern.ts';
+import * as api from './node-api.ts';
+import type { DecodedResponse, Operation, SentRequest } from './operation.ts';
+import * as jobs from './queues/job-api.ts';
+import * as control from './queues/job-control-api.ts';
+import * as queues from './queues/queue-api.ts';
+import { workBatchSchema } from './queues/work-batch.ts';
+import type { Scope } from './scopes.ts';
 
 const kib = 1024;
 /** An empty object. A handler with this response returns nothing. */

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
+import { problemHeaders, problemOf } from '../contracts/problem.ts';
 import { GrapevineError, toGrapevineError } from '../errors/grapevine-error.ts';
-import { problemHeaders, problemOf } from '../errors/problem.ts';
 
 /** Header with the request id, which the gateway creates and every hop passes on to the next. */
 export const requestIdHeader = 'x-request-id';

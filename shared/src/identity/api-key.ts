@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto';
 import { z } from 'zod';
-import { toBase64Url } from '../contracts/base64url.ts';
+import { grantedScopeSchema, maxScopesLength } from '../contracts/scopes.ts';
+import { toBase64Url } from '../encoding/base64url.ts';
 import type { Random } from '../ports/random.ts';
 import { ownScopeSchema } from './own-scopes.ts';
-import { grantedScopeSchema, maxScopesLength } from './scopes.ts';
 
 const idBytes = 8;
 const secretBytes = 32;

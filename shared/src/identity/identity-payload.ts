@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { previousRelease } from '../contracts/previous-release.ts';
-import { type GrantedScope, grantedScopeSchema } from './scopes.ts';
+import { type GrantedScope, grantedScopeSchema } from '../contracts/scopes.ts';
 import { type TopicAccess, topicAccess } from './topic-access.ts';
 
 const payloadSchema = z.strictObject({

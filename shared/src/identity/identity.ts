@@ -1,11 +1,11 @@
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
-import { fromBase64Url, toBase64Url } from '../contracts/base64url.ts';
+import { type GrantedScope, isTopicScope, type Scope } from '../contracts/scopes.ts';
+import { fromBase64Url, toBase64Url } from '../encoding/base64url.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { IdentityKeys } from './identity-keys.ts';
 import { decodePayload, encodePayload } from './identity-payload.ts';
-import { type GrantedScope, isTopicScope, type Scope } from './scopes.ts';
 import { topicAccess } from './topic-access.ts';
 
 /** The receivers of identity headers. A header that was signed for one kind of receiver is rejected by the other. */

@@ -3,11 +3,11 @@
  * `messages:share` adds one thing to the latter: its keys are stored unchanged, so that they replace those of others.
  */
 import { hash } from 'node:crypto';
-import type { Draft } from '../contracts/message.ts';
-import { isDeadLetterTopic } from '../contracts/queue-headers.ts';
-import { isUserKey, userKey } from '../contracts/user-key.ts';
+import type { Draft } from '../contracts/messages/message.ts';
+import { isUserKey, userKey } from '../contracts/messages/user-key.ts';
+import { isDeadLetterTopic } from '../contracts/queues/queue-headers.ts';
+import { utf8Length } from '../encoding/bytes.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
-import { utf8Length } from '../log/bytes.ts';
 import { entryLimits } from '../log/entry.ts';
 import { isInternalTopic } from '../log/internal-topics.ts';
 import type { Identity } from './identity.ts';

@@ -1,5 +1,5 @@
+import { type GrantedScope, isGrantedScope, maxScopesLength, topicScopes } from '../contracts/scopes.ts';
 import { longestTopicName } from '../log/topic-syntax.ts';
-import { type GrantedScope, isGrantedScope, maxScopesLength, topicScopes } from './scopes.ts';
 import { hasTopicSegment, topicSegment } from './topic-segment.ts';
 
 /**

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { matchesTopic } from '../contracts/topic-pattern.ts';
+import { matchesTopic } from '../contracts/messages/topic-pattern.ts';
 import { SeededRandom } from '../ports/random.ts';
 import { TopicAccess, topicAccess } from './topic-access.ts';
 

@@ -1,4 +1,4 @@
-import type { GrantedScope, TopicScope } from './scopes.ts';
+import type { GrantedScope, TopicScope } from '../contracts/scopes.ts';
 
 /** A topic, or all topics whose names start with `start`. */
 export interface TopicRange {

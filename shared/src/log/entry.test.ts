@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from '@grapevine/test/fixtures/fast-check.ts';
+import { toHex } from '../encoding/bytes.ts';
+import { DecodeError } from '../encoding/decode-error.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
-import { toHex } from './bytes.ts';
-import { DecodeError } from './decode-error.ts';
 import { decodeEntry, type Entry, encodeEntry, entryLimits, maxEntryBytes } from './entry.ts';
 
 const origin = '000102030405060708090a0b0c0d0e0f';

@@ -10,9 +10,10 @@
  * body      u32 length + bytes, to the end
  * ```
  */
+
+import { ByteReader, ByteWriter, toHex, utf8Length } from '../encoding/bytes.ts';
+import { DecodeError } from '../encoding/decode-error.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
-import { ByteReader, ByteWriter, toHex, utf8Length } from './bytes.ts';
-import { DecodeError } from './decode-error.ts';
 import { longestTopicName, topicName, topicRule } from './topic-syntax.ts';
 
 export interface Entry {

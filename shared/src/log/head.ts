@@ -1,6 +1,6 @@
 import { ed25519 } from '@noble/curves/ed25519.js';
 import { sha256 } from '@noble/hashes/sha2.js';
-import { ByteWriter, toHex } from './bytes.ts';
+import { ByteWriter, toHex } from '../encoding/bytes.ts';
 
 /** The state of one origin's log at one size. */
 export interface Head {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from '@grapevine/test/fixtures/fast-check.ts';
-import { DecodeError } from './decode-error.ts';
+import { DecodeError } from '../encoding/decode-error.ts';
 import {
   HybridClock,
   hlcFromHex,

@@ -2,8 +2,8 @@
  * Hybrid logical clock (Kulkarni et al., "Logical Physical Clocks", 2014) in 64 bits: 48 bits of milliseconds since the Unix
  * epoch, followed by a 16-bit counter for events within one millisecond. Values are compared as plain numbers.
  */
-import { toHex } from './bytes.ts';
-import { DecodeError } from './decode-error.ts';
+import { toHex } from '../encoding/bytes.ts';
+import { DecodeError } from '../encoding/decode-error.ts';
 
 const counterBits = 16n;
 

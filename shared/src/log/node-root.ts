@@ -1,5 +1,5 @@
+import { ByteWriter } from '../encoding/bytes.ts';
 import type { TreeHash } from '../merkle/tree-hash.ts';
-import { ByteWriter } from './bytes.ts';
 import { type Head, originLength } from './head.ts';
 
 const leafLength = originLength + 6 + 32;

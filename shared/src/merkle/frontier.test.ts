@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from '@grapevine/test/fixtures/fast-check.ts';
-import { toHex } from '../log/bytes.ts';
+import { toHex } from '../encoding/bytes.ts';
 import { Frontier } from './frontier.ts';
 import { referenceRoot } from './reference-tree.fixture.ts';
 import { emptyRoot, nobleTreeHash as hash, hashLength, type TreeHash } from './tree-hash.ts';

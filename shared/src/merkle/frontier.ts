@@ -1,4 +1,4 @@
-import { pooledBytes } from '../log/pooled-bytes.ts';
+import { pooledBytes } from '../encoding/pooled-bytes.ts';
 import { half, peaks } from './geometry.ts';
 import { emptyRoot, hashLength, type TreeHash } from './tree-hash.ts';
 

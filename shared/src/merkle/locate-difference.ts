@@ -1,5 +1,5 @@
+import { equalBytes } from '../encoding/bytes.ts';
 import { GrapevineError } from '../errors/grapevine-error.ts';
-import { equalBytes } from '../log/bytes.ts';
 import { foldPeaks } from './frontier.ts';
 import { type NodeId, peaks } from './geometry.ts';
 import { hashLength, type TreeHash } from './tree-hash.ts';

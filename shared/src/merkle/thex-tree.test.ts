@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from '@grapevine/test/fixtures/fast-check.ts';
-import { toHex } from '../log/bytes.ts';
-import { DecodeError } from '../log/decode-error.ts';
+import { toHex } from '../encoding/bytes.ts';
+import { DecodeError } from '../encoding/decode-error.ts';
 import { deserializeTree, maxSignatureBytes, serializeTree } from './thex-tree.ts';
 
 const ascii = (text: string): Uint8Array => new TextEncoder().encode(text);

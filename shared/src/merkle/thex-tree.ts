@@ -10,8 +10,8 @@
  * signatures as a u64, or that of its only child. The leaves determine all other bytes, so the decoder accepts exactly what
  * the encoder produces. Adler-32 detects accidental errors, but no forgeries: compare RFC 6962 roots for a proof.
  */
-import { ByteReader, ByteWriter, equalBytes, toHex } from '../log/bytes.ts';
-import { DecodeError } from '../log/decode-error.ts';
+import { ByteReader, ByteWriter, equalBytes, toHex } from '../encoding/bytes.ts';
+import { DecodeError } from '../encoding/decode-error.ts';
 
 const magic = 0xcdaace99;
 const leafType = 0;

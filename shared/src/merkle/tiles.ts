@@ -4,8 +4,8 @@
  * its end, and its number of leaves determines its length. A full tile has 64+32+16+8+4+2 = 126 hashes: 4,032 bytes, one
  * page.
  */
-import { DecodeError } from '../log/decode-error.ts';
-import { pooledBytes } from '../log/pooled-bytes.ts';
+import { DecodeError } from '../encoding/decode-error.ts';
+import { pooledBytes } from '../encoding/pooled-bytes.ts';
 import { hashLength } from './tree-hash.ts';
 import type { NodeReader } from './tree-reader.ts';
 import { wordsOf } from './words.ts';

@@ -1,5 +1,5 @@
 import { sha256 } from '@noble/hashes/sha2.js';
-import { pooledBytes } from '../log/pooled-bytes.ts';
+import { pooledBytes } from '../encoding/pooled-bytes.ts';
 
 /** Length of one hash in bytes. */
 export const hashLength = 32;

@@ -2,7 +2,7 @@
  * Verifies proofs with the algorithms of RFC 9162, sections 2.1.3.2 and 2.1.4.2 (its trees are those of RFC 6962). The
  * functions accept untrusted input. They return false for anything that is not a valid proof, and never throw.
  */
-import { equalBytes } from '../log/bytes.ts';
+import { equalBytes } from '../encoding/bytes.ts';
 import { half, isComplete, maxTreeSize, type NodeId } from './geometry.ts';
 import { emptyRoot, hashLength, type TreeHash } from './tree-hash.ts';
 

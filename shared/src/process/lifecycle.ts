@@ -1,5 +1,5 @@
 import type { Logger } from 'pino';
-import { flushLog } from '../telemetry/logging.ts';
+import { flushLog } from './logging.ts';
 import { type ParentPort, watchParent } from './parent-watch.ts';
 
 /** A part of a process that must be stopped. `stop` completes pending work within its own deadline. */

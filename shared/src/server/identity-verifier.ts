@@ -1,6 +1,6 @@
 import { createRemoteJWKSet, errors, type JWTVerifyOptions, jwtVerify } from 'jose';
+import { serviceIdentity } from '../contracts/edge/service-identity.ts';
 import { identityHeader } from '../contracts/headers.ts';
-import { serviceIdentity } from '../contracts/service-identity.ts';
 
 export interface IdentityVerifierOptions {
   /** URL of the gateway, from which its public keys are fetched. Use https unless the network is trusted. */

@@ -1,6 +1,6 @@
+import { maxScopesLength } from '../contracts/scopes.ts';
 import { isOwnScope } from '../identity/own-scopes.ts';
 import { fillScopeTemplate, isScopeTemplate, segmentValueText, templateProblem } from '../identity/scope-template.ts';
-import { maxScopesLength } from '../identity/scopes.ts';
 
 /** Text that is not empty, or a whole number. */
 export type ScopeValue = string | number;

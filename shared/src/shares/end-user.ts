@@ -1,4 +1,4 @@
-import type { GrantedScope } from '../identity/scopes.ts';
+import type { GrantedScope } from '../contracts/scopes.ts';
 
 const endUserScope = /^messages:(read|post|share)(:|$)/;
 

@@ -1,5 +1,5 @@
-import type { MessageProof } from '../contracts/proof.ts';
-import { fromHex, toHex } from '../log/bytes.ts';
+import type { MessageProof } from '../contracts/cluster/proof.ts';
+import { fromHex, toHex } from '../encoding/bytes.ts';
 import { decodeEntry, type Entry } from '../log/entry.ts';
 import { nobleTreeHash as hash } from '../merkle/tree-hash.ts';
 import { verifyInclusion } from '../merkle/verify.ts';

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { ed25519 } from '@noble/curves/ed25519.js';
 import { sha256 } from '@noble/hashes/sha2.js';
+import type { ConsistencyProof, MessageProof } from '../contracts/cluster/proof.ts';
 import type { SignedHeadJson } from '../contracts/node-api.ts';
-import type { ConsistencyProof, MessageProof } from '../contracts/proof.ts';
-import { toHex } from '../log/bytes.ts';
+import { toHex } from '../encoding/bytes.ts';
 import { type Entry, encodeEntry } from '../log/entry.ts';
 import { type HeadSigner, headBytes, originIdOf } from '../log/head.ts';
 import { hlcToHex } from '../log/hlc.ts';

@@ -7,8 +7,8 @@
  * ```
  */
 import { sha256 } from '@noble/hashes/sha2.js';
-import { equalBytes } from '../log/bytes.ts';
-import { DecodeError } from '../log/decode-error.ts';
+import { equalBytes } from '../encoding/bytes.ts';
+import { DecodeError } from '../encoding/decode-error.ts';
 import { deserializeTree, maxSignatureBytes, serializeTree } from '../merkle/thex-tree.ts';
 
 export interface PipelineMessage {

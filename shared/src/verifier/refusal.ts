@@ -1,5 +1,5 @@
 import type { z } from 'zod';
-import { DecodeError } from '../log/decode-error.ts';
+import { DecodeError } from '../encoding/decode-error.ts';
 import type { Refused, Step } from './refused.ts';
 
 /** Ends a verification. Only used within this folder: callers get `Refused` values. */

@@ -1,5 +1,5 @@
 /** Compares a message as an API has shown it with the entry that its origin signed. */
-import { isJsonType } from '../contracts/json-type.ts';
+import { isJsonType } from '../contracts/messages/json-type.ts';
 import type { Entry } from '../log/entry.ts';
 import { hlcMs, hlcToHex } from '../log/hlc.ts';
 

@@ -1,6 +1,6 @@
 import { sha256 } from '@noble/hashes/sha2.js';
 import type { SignedHeadJson } from '../contracts/node-api.ts';
-import { fromHex } from '../log/bytes.ts';
+import { fromHex } from '../encoding/bytes.ts';
 import { nobleHeadVerifier, originIdOf, type SignedHead } from '../log/head.ts';
 import { hlcFromHex } from '../log/hlc.ts';
 import { Refusal } from './refusal.ts';

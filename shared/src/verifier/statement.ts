@@ -1,9 +1,9 @@
 /** Checks what nodes have signed for a nonce. Each function returns what is wrong, or undefined. */
-import type { FullStatement, Statement, StatementRequest } from '../contracts/audit.ts';
-import { fromHex, toHex } from '../log/bytes.ts';
+import type { FullStatement, Statement, StatementRequest } from '../contracts/cluster/audit.ts';
+import { statementBytes } from '../contracts/cluster/statement.ts';
+import { fromHex, toHex } from '../encoding/bytes.ts';
 import { isSignedBy } from '../log/head.ts';
 import { nodeLeaf } from '../log/node-root.ts';
-import { statementBytes } from '../log/statement.ts';
 import { Frontier } from '../merkle/frontier.ts';
 import { nobleTreeHash as hash } from '../merkle/tree-hash.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { toHex } from '../log/bytes.ts';
+import { toHex } from '../encoding/bytes.ts';
 import { type Entry, encodeEntry } from '../log/entry.ts';
 import { nobleTreeHash as hash } from '../merkle/tree-hash.ts';
 import { Origin } from './origin.fixture.ts';

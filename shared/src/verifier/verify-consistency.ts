@@ -1,6 +1,6 @@
 /** Verifies on the reader's own machine that a log only grew between two signed heads, or that it did not. */
-import { type ConsistencyProof, consistencyProofSchema, forkProofSchema } from '../contracts/proof.ts';
-import { fromHex } from '../log/bytes.ts';
+import { type ConsistencyProof, consistencyProofSchema, forkProofSchema } from '../contracts/cluster/proof.ts';
+import { fromHex } from '../encoding/bytes.ts';
 import type { SignedHead } from '../log/head.ts';
 import { nobleTreeHash as hash } from '../merkle/tree-hash.ts';
 import { verifyConsistency } from '../merkle/verify.ts';

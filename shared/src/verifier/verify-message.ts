@@ -1,7 +1,8 @@
 /** The one check of a message against its proof. It runs on the reader's own machine, including browsers. */
-import { type MessageProof, messageProofSchema } from '../contracts/proof.ts';
+
+import { erasedIn } from '../contracts/cluster/erasure-record.ts';
+import { type MessageProof, messageProofSchema } from '../contracts/cluster/proof.ts';
 import type { Entry } from '../log/entry.ts';
-import { erasedIn } from '../log/erasure-record.ts';
 import type { AuditState } from './audit/report.ts';
 import { includedEntry } from './included-entry.ts';
 import { decoded, Refusal, refusable, requireDocument } from './refusal.ts';

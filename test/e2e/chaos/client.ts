@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import type { PublishResult } from '@grapevine/shared/contracts/publish.ts';
+import type { PublishResult } from '@grapevine/shared/contracts/messages/publish.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { NodeApi } from '../node-api.ts';
 

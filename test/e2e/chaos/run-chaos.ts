@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import type { Message } from '@grapevine/shared/contracts/message.ts';
+import type { Message } from '@grapevine/shared/contracts/messages/message.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { freeBasePort } from '../../fixtures/free-base-port.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { connect } from '@grapevine/client/connect.ts';
 import { JobRejected, RetryLater } from '@grapevine/client/queues/job.ts';
-import type { PublishResponse } from '@grapevine/shared/contracts/publish.ts';
+import type { PublishResponse } from '@grapevine/shared/contracts/messages/publish.ts';
 import { release } from '@grapevine/shared/process/release.ts';
 import type { Browser } from 'playwright-core';
 import { sampleSpace } from '../../fixtures/sample-space.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import type { Message } from '@grapevine/shared/contracts/message.ts';
+import type { Message } from '@grapevine/shared/contracts/messages/message.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';
 import { MobileClient, WebClient } from '../clients.ts';

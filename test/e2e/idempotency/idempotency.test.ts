@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import process from 'node:process';
 import { after, before, test } from 'node:test';
-import type { PublishResult } from '@grapevine/shared/contracts/publish.ts';
+import type { PublishResult } from '@grapevine/shared/contracts/messages/publish.ts';
 import { pauseProcess } from '../../fixtures/pause-process.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';

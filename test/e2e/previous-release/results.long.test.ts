@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { connect, JobRejected } from '@grapevine/client/connect.ts';
-import { scopes } from '@grapevine/shared/identity/scopes.ts';
+import { scopes } from '@grapevine/shared/contracts/scopes.ts';
 import { releasedCheckout } from '../../fixtures/released-checkout.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { setInterval as ticks } from 'node:timers/promises';
 import { connect, type Grapevine } from '@grapevine/client/connect.ts';
-import { scopes } from '@grapevine/shared/identity/scopes.ts';
+import { scopes } from '@grapevine/shared/contracts/scopes.ts';
 import { lastingPort } from '../../fixtures/lasting-port.ts';
 import { type Release, releasedCheckout } from '../../fixtures/released-checkout.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';

@@ -1,4 +1,4 @@
-import { compareTokens, type Token } from '@grapevine/cluster-node/queues/core/records.ts';
+import { compareTokens, type Token } from '@grapevine/cluster-node/queues/core/records/records.ts';
 
 interface Run {
   readonly token: Token;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import process from 'node:process';
 import { test } from 'node:test';
-import { scopes } from '@grapevine/shared/identity/scopes.ts';
+import { scopes } from '@grapevine/shared/contracts/scopes.ts';
 import { pauseProcess } from '../../fixtures/pause-process.ts';
 import { until } from '../../fixtures/until.ts';
 import { flipBitIn } from '../damage/stored-text.ts';

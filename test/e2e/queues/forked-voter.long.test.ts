@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { scopes } from '@grapevine/shared/identity/scopes.ts';
+import { scopes } from '@grapevine/shared/contracts/scopes.ts';
 import { snapshotFolder } from '../../fixtures/snapshot-folder.ts';
 import { until } from '../../fixtures/until.ts';
 import { untilRootsEqual } from '../node-api.ts';

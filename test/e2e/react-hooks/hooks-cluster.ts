@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { type ConnectOptions, connect, type Grapevine } from '@grapevine/client/connect.ts';
-import type { GrantedScope } from '@grapevine/shared/identity/scopes.ts';
+import type { GrantedScope } from '@grapevine/shared/contracts/scopes.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { systemRandom } from '@grapevine/shared/ports/random.ts';
 import { signToken } from '../../../cli/src/tokens/sign-token.ts';

@@ -1,11 +1,11 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { json } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
+import { publishBatchResponseSchema, publishBatchSchema } from '@grapevine/shared/contracts/messages/publish-batch.ts';
 import { membersResponseSchema } from '@grapevine/shared/contracts/node-api.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
-import { publishBatchResponseSchema, publishBatchSchema } from '@grapevine/shared/contracts/publish-batch.ts';
+import { problemOf } from '@grapevine/shared/contracts/problem.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { problemOf } from '@grapevine/shared/errors/problem.ts';
 import { type ListeningServer, listen } from '@grapevine/shared/http/listen.ts';
 import { requestIdHeader, sendProblem } from '@grapevine/shared/http/problem-handler.ts';
 import { Pool } from 'undici';

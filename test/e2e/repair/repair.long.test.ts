@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { repairReportSchema } from '@grapevine/shared/contracts/repair.ts';
+import { repairReportSchema } from '@grapevine/shared/contracts/cluster/repair.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { type Cluster, startCluster, stopCluster } from '../cluster.ts';
 import { grapevine } from '../command.ts';

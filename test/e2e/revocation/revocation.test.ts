@@ -9,7 +9,7 @@ import { HttpClient } from '@grapevine/shared/http-client/http-client.ts';
 import { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
 import { revocationsTopic } from '@grapevine/shared/log/internal-topics.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
-import { createLogger } from '@grapevine/shared/telemetry/logging.ts';
+import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { readIdentityKey } from '../../fixtures/key-files.ts';
 import { temporaryFolder } from '../../fixtures/temporary-folder.ts';
 import { until } from '../../fixtures/until.ts';

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
-import { failureOf } from '@grapevine/shared/cluster-client/node-failure.ts';
+import { failureOf } from '@grapevine/shared/node-calls/node-failure.ts';
 import { z } from 'zod';
 import { type DecodedResponse, type RequestOptions, request } from '../clients.ts';
 

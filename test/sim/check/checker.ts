@@ -1,6 +1,6 @@
 import type { ReplicaEffect } from '@grapevine/cluster-node/replication/core/events.ts';
 import { segmentFirstHlc } from '@grapevine/cluster-node/replication/wire/segment.ts';
-import { toHex } from '@grapevine/shared/log/bytes.ts';
+import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { hlcMs, maxAheadMs, maxForwardMs } from '@grapevine/shared/log/hlc.ts';
 import type { SimNode } from '../sim-node.ts';
 import { DiskTruth } from './disk-truth.ts';

@@ -3,9 +3,9 @@ import { nodeTreeHash } from '@grapevine/cluster-node/replication/crypto/node-tr
 import { DataDamage } from '@grapevine/cluster-node/storage/store/damage.ts';
 import type { StoredEntry } from '@grapevine/cluster-node/storage/views/stored-entry.ts';
 import type { Views } from '@grapevine/cluster-node/storage/views/views.ts';
-import { decodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
+import { decodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { toHex } from '@grapevine/shared/log/bytes.ts';
 import { encodeEntry } from '@grapevine/shared/log/entry.ts';
 import { maxForwardMs } from '@grapevine/shared/log/hlc.ts';
 import type { Settings } from '../plan/plan.ts';

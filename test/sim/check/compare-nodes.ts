@@ -1,7 +1,7 @@
 import { nodeTreeHash } from '@grapevine/cluster-node/replication/crypto/node-tree-hash.ts';
+import { compareHeads } from '@grapevine/shared/contracts/cluster/compare-heads.ts';
 import type { Comparison, OriginComparison } from '@grapevine/shared/contracts/node-api.ts';
-import { toHex } from '@grapevine/shared/log/bytes.ts';
-import { compareHeads } from '@grapevine/shared/log/compare-heads.ts';
+import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { rootAt } from '@grapevine/shared/merkle/tree-reader.ts';
 import type { SimNode } from '../sim-node.ts';
 import { SafetyViolation } from './violation.ts';

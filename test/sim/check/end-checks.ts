@@ -4,7 +4,7 @@ import { nodeTreeHash } from '@grapevine/cluster-node/replication/crypto/node-tr
 import { decodeSegment } from '@grapevine/cluster-node/replication/wire/segment.ts';
 import type { StoredEntry } from '@grapevine/cluster-node/storage/views/stored-entry.ts';
 import type { Views } from '@grapevine/cluster-node/storage/views/views.ts';
-import { fromHex, toHex } from '@grapevine/shared/log/bytes.ts';
+import { fromHex, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { hlcToHex } from '@grapevine/shared/log/hlc.ts';
 import { Frontier } from '@grapevine/shared/merkle/frontier.ts';
 import { emptyRoot } from '@grapevine/shared/merkle/tree-hash.ts';

@@ -1,6 +1,6 @@
 import type { StoredEntry } from '@grapevine/cluster-node/storage/views/stored-entry.ts';
 import type { Views } from '@grapevine/cluster-node/storage/views/views.ts';
-import { covers, isClosing, type Vector } from '@grapevine/shared/contracts/consistency-token.ts';
+import { covers, isClosing, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { shownMessage } from './set-full.ts';
 import { SafetyViolation } from './violation.ts';
 

@@ -10,7 +10,7 @@ import {
   type PullResponse,
 } from '@grapevine/cluster-node/replication/wire/messages.ts';
 import { segmentFirstSeq, segmentHeadSize } from '@grapevine/cluster-node/replication/wire/segment.ts';
-import { ByteReader, toHex } from '@grapevine/shared/log/bytes.ts';
+import { ByteReader, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import { isGap } from '../../../cluster-node/src/replication/wire/segment.ts';
 import type { SimNode } from '../sim-node.ts';

@@ -372,7 +372,7 @@ export const mutants: readonly Mutant[] = [
     name: 'reports lag as a fork',
     patches: [
       {
-        file: 'shared/src/log/compare-heads.ts',
+        file: 'shared/src/contracts/cluster/compare-heads.ts',
         find: 'const rootB = sizeB === smaller ? b.root : ',
         replace: 'const rootB = sizeB >= smaller ? b.root : ',
       },

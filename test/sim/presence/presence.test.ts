@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { listedMembers } from '@grapevine/shared/contracts/relay.ts';
-import { checkInMs } from '@grapevine/shared/presence/presence.ts';
+import { checkInMs } from '@grapevine/shared/bff/presence/presence.ts';
+import { listedMembers } from '@grapevine/shared/contracts/cluster/relay.ts';
 import { SimulatedPresence } from './simulated-presence.ts';
 
 const topic = 'rooms/lobby';

@@ -1,13 +1,13 @@
 /** Real relays and BFFs on simulated time, with a network that delays requests, loses them or their responses, and can be split. */
 import { setImmediate as settle } from 'node:timers/promises';
 import { Relay } from '@grapevine/cluster-node/relay/relay.ts';
+import { Presence } from '@grapevine/shared/bff/presence/presence.ts';
+import type { Relays } from '@grapevine/shared/bff/presence/relays.ts';
 import { type PresenceConfig, presenceSchema } from '@grapevine/shared/config/presence-schema.ts';
-import { type RelayEvent, type RelayUpdate, renewMs } from '@grapevine/shared/contracts/relay.ts';
+import { type RelayEvent, type RelayUpdate, renewMs } from '@grapevine/shared/contracts/cluster/relay.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { type Clock, ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
-import { Presence } from '@grapevine/shared/presence/presence.ts';
-import type { Relays } from '@grapevine/shared/presence/relays.ts';
 import { Registry } from 'prom-client';
 
 const stepMs = 50;

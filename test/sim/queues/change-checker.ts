@@ -1,6 +1,6 @@
 import type { Delivery } from '@grapevine/cluster-node/queues/core/events.ts';
-import type { GroupRules, Place, QueueRecord } from '@grapevine/cluster-node/queues/core/records.ts';
-import { slotOf } from '@grapevine/cluster-node/queues/core/slots.ts';
+import { slotOf } from '@grapevine/cluster-node/queues/core/ownership/slots.ts';
+import type { GroupRules, Place, QueueRecord } from '@grapevine/cluster-node/queues/core/records/records.ts';
 import { BrokenPromise, nameOf } from './queue-checker.ts';
 import type { QueueNode } from './queue-node.ts';
 

@@ -1,6 +1,6 @@
 import type { Delivery } from '@grapevine/cluster-node/queues/core/events.ts';
 import type { SimMessage } from '@grapevine/cluster-node/queues/core/queue-disk.fixture.ts';
-import type { Place, Token } from '@grapevine/cluster-node/queues/core/records.ts';
+import type { Place, Token } from '@grapevine/cluster-node/queues/core/records/records.ts';
 import type { QueueNode } from './queue-node.ts';
 import type { SimGroup } from './queue-workers.ts';
 

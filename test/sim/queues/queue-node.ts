@@ -1,5 +1,5 @@
 import type { QueueEffect, QueueEvent } from '@grapevine/cluster-node/queues/core/events.ts';
-import type { JobResult } from '@grapevine/cluster-node/queues/core/job-result.ts';
+import type { JobResult } from '@grapevine/cluster-node/queues/core/jobs/job-result.ts';
 import {
   entryOf,
   QueueDisk,
@@ -7,9 +7,9 @@ import {
   type SimMessage,
 } from '@grapevine/cluster-node/queues/core/queue-disk.fixture.ts';
 import { Queues } from '@grapevine/cluster-node/queues/core/queues.ts';
-import type { QueueRecord } from '@grapevine/cluster-node/queues/core/records.ts';
+import type { QueueRecord } from '@grapevine/cluster-node/queues/core/records/records.ts';
 import type { Now } from '@grapevine/cluster-node/replication/core/ports.ts';
-import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
+import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import { NodeLoop } from '../node-loop.ts';
 

@@ -5,8 +5,8 @@ import type {
   QueueEvent,
   Settlement,
 } from '@grapevine/cluster-node/queues/core/events.ts';
-import type { Place } from '@grapevine/cluster-node/queues/core/records.ts';
-import type { RateLimit } from '@grapevine/shared/contracts/queue-api.ts';
+import type { Place } from '@grapevine/cluster-node/queues/core/records/records.ts';
+import type { RateLimit } from '@grapevine/shared/contracts/queues/queue-api.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { ChangeChecker } from './change-checker.ts';
 import type { QueueChecker } from './queue-checker.ts';

@@ -1,7 +1,7 @@
 import type { QueueEffect } from '@grapevine/cluster-node/queues/core/events.ts';
-import type { JobResult } from '@grapevine/cluster-node/queues/core/job-result.ts';
+import type { JobResult } from '@grapevine/cluster-node/queues/core/jobs/job-result.ts';
 import type { SimMessage } from '@grapevine/cluster-node/queues/core/queue-disk.fixture.ts';
-import type { QueueRecord } from '@grapevine/cluster-node/queues/core/records.ts';
+import type { QueueRecord } from '@grapevine/cluster-node/queues/core/records/records.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { EventQueue } from '../event-queue.ts';
 import { Network } from '../network.ts';

@@ -1,7 +1,7 @@
-import type { Ending, JobResult } from '@grapevine/cluster-node/queues/core/job-result.ts';
-import type { JobState } from '@grapevine/cluster-node/queues/core/job-states.ts';
+import type { Ending, JobResult } from '@grapevine/cluster-node/queues/core/jobs/job-result.ts';
+import type { JobState } from '@grapevine/cluster-node/queues/core/jobs/job-states.ts';
 import type { SimMessage } from '@grapevine/cluster-node/queues/core/queue-disk.fixture.ts';
-import type { Place } from '@grapevine/cluster-node/queues/core/records.ts';
+import type { Place } from '@grapevine/cluster-node/queues/core/records/records.ts';
 import { BrokenPromise, nameOf } from './queue-checker.ts';
 import type { QueueNode } from './queue-node.ts';
 import type { SimGroup } from './queue-workers.ts';

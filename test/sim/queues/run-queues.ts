@@ -1,5 +1,5 @@
 import type { Priority } from '@grapevine/cluster-node/queues/core/message.ts';
-import { userKey } from '@grapevine/shared/contracts/user-key.ts';
+import { userKey } from '@grapevine/shared/contracts/messages/user-key.ts';
 import { cancelOften } from './cancel-jobs.ts';
 import { ChangeChecker } from './change-checker.ts';
 import { BrokenPromise } from './queue-checker.ts';

@@ -1,4 +1,4 @@
-import { type CellList, cellHeader, cellListSchema, cellsPath } from '@grapevine/shared/contracts/cells.ts';
+import { type CellList, cellHeader, cellListSchema, cellsPath } from '@grapevine/shared/contracts/edge/cells.ts';
 import { token } from './session.ts';
 
 /** Returns the cells of the gateway, and that of the operator; undefined if it has none. Rejects if the gateway does not list them. */

@@ -1,4 +1,4 @@
-import { type GrantedScope, isGrantedScope, isTopicScope, type Scope } from '@grapevine/shared/identity/scopes.ts';
+import { type GrantedScope, isGrantedScope, isTopicScope, type Scope } from '@grapevine/shared/contracts/scopes.ts';
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import { createContext } from 'preact';
 import { useContext } from 'preact/hooks';

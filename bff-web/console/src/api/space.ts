@@ -1,4 +1,4 @@
-import { nodeSpaceFields, nodeSpaceSchema } from '@grapevine/shared/contracts/node-space.ts';
+import { nodeSpaceFields, nodeSpaceSchema } from '@grapevine/shared/contracts/cluster/node-space.ts';
 import { z } from 'zod';
 
 export const spaceQuery = `query Space { cluster { nodes { name ${nodeSpaceFields} } } }`;

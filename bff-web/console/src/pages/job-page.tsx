@@ -1,5 +1,5 @@
 import { documents } from '@grapevine/client/documents.ts';
-import { deadLetterTopic } from '@grapevine/shared/contracts/queue-headers.ts';
+import { deadLetterTopic } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { useState } from 'preact/hooks';
 import { ask } from '../api/graphql.ts';
 import { type Message, messageAnswerSchema } from '../api/messages.ts';

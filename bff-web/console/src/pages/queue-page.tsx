@@ -1,4 +1,4 @@
-import { deadLetterTopic } from '@grapevine/shared/contracts/queue-headers.ts';
+import { deadLetterTopic } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { useState } from 'preact/hooks';
 import { ask } from '../api/graphql.ts';
 import { useMay } from '../api/permissions.ts';

@@ -1,4 +1,4 @@
-import type { CellList } from '@grapevine/shared/contracts/cells.ts';
+import type { CellList } from '@grapevine/shared/contracts/edge/cells.ts';
 import { useEffect, useState } from 'preact/hooks';
 import { fetchCells } from '../api/cells.ts';
 import { signOut } from '../api/session.ts';

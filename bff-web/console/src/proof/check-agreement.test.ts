@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { signStatement } from '@grapevine/shared/log/statement.ts';
+import { signStatement } from '@grapevine/shared/contracts/cluster/statement.ts';
 import { Origin } from '@grapevine/shared/verifier/origin.fixture.ts';
 import { checkAgreement } from './check-agreement.ts';
 

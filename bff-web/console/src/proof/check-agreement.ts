@@ -1,5 +1,5 @@
 import { randomNonce } from '@grapevine/shared/audit/nonce.ts';
-import type { Statement, StatementRequest } from '@grapevine/shared/contracts/audit.ts';
+import type { Statement, StatementRequest } from '@grapevine/shared/contracts/cluster/audit.ts';
 import { flawOfMembers, flawOfStatement } from '@grapevine/shared/verifier/statement.ts';
 
 /** `reported`: there is no proof, as can happen in a healthy cluster. `invalid`: a statement does not verify. */

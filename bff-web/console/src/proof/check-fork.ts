@@ -1,4 +1,4 @@
-import { fromHex } from '@grapevine/shared/log/bytes.ts';
+import { fromHex } from '@grapevine/shared/encoding/bytes.ts';
 import { nobleTreeHash as hash } from '@grapevine/shared/merkle/tree-hash.ts';
 import { verifyConsistency } from '@grapevine/shared/merkle/verify.ts';
 import { refusable } from '@grapevine/shared/verifier/refusal.ts';

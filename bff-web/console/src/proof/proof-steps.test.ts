@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { fromHex, toHex } from '@grapevine/shared/log/bytes.ts';
+import { fromHex, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { referenceInclusion, referenceRoot } from '@grapevine/shared/merkle/reference-tree.fixture.ts';
 import { nobleTreeHash as hash } from '@grapevine/shared/merkle/tree-hash.ts';
 import { proofSteps } from './proof-steps.ts';

@@ -1,4 +1,4 @@
-import { fromHex, toHex } from '@grapevine/shared/log/bytes.ts';
+import { fromHex, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { nobleTreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 
 /** One level of the path from a leaf to the root. */

@@ -1,4 +1,4 @@
-import { messageProofSchema } from '@grapevine/shared/contracts/proof.ts';
+import { messageProofSchema } from '@grapevine/shared/contracts/cluster/proof.ts';
 import type { Refused } from '@grapevine/shared/verifier/refused.ts';
 import type { ProvenMessage } from '@grapevine/shared/verifier/verify-message.ts';
 import { count, printable } from '../format.ts';

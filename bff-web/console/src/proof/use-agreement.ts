@@ -1,4 +1,4 @@
-import { type Statement, type StatementRequest, statementSchema } from '@grapevine/shared/contracts/audit.ts';
+import { type Statement, type StatementRequest, statementSchema } from '@grapevine/shared/contracts/cluster/audit.ts';
 import { useEffect, useState } from 'preact/hooks';
 import { z } from 'zod';
 import type { Cluster } from '../api/cluster.ts';

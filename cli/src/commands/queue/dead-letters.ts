@@ -1,4 +1,4 @@
-import { hashSchema } from '@grapevine/shared/contracts/identifiers.ts';
+import { hashSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type { Command } from 'commander';
 import { z } from 'zod';

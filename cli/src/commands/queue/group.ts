@@ -1,5 +1,5 @@
 import { limits } from '@grapevine/shared/contracts/limits.ts';
-import { topicSegment } from '@grapevine/shared/contracts/topic-name.ts';
+import { topicSegment } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import { z } from 'zod';
 import type { GatewayClient } from '../../calls/gateway-client.ts';
 import { CommandError } from '../../command-error.ts';

@@ -1,7 +1,7 @@
-import { hashSchema } from '@grapevine/shared/contracts/identifiers.ts';
-import { keepResultHeader } from '@grapevine/shared/contracts/queue-headers.ts';
-import { requireTopicName, topicSegment } from '@grapevine/shared/contracts/topic-name.ts';
-import { parseInput } from '@grapevine/shared/http/parse.ts';
+import { hashSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
+import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
+import { requireTopicName, topicSegment } from '@grapevine/shared/contracts/messages/topic-name.ts';
+import { keepResultHeader } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import type { Command } from 'commander';
 import { z } from 'zod';
 import { type GatewayClient, gatewayFor } from '../../calls/gateway-client.ts';

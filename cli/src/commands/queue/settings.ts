@@ -1,5 +1,5 @@
 import { limits } from '@grapevine/shared/contracts/limits.ts';
-import type { RateLimit } from '@grapevine/shared/contracts/queue-api.ts';
+import type { RateLimit } from '@grapevine/shared/contracts/queues/queue-api.ts';
 import type { Command } from 'commander';
 import { type GatewayClient, gatewayFor } from '../../calls/gateway-client.ts';
 import { addTargetOptions, type TargetOptions } from '../../calls/target.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { MessageProof } from '@grapevine/shared/contracts/proof.ts';
-import { toHex } from '@grapevine/shared/log/bytes.ts';
+import type { MessageProof } from '@grapevine/shared/contracts/cluster/proof.ts';
+import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { hlcToHex } from '@grapevine/shared/log/hlc.ts';
 import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
 import { fakeGateway, runCommand, sendJson } from '../command.fixture.ts';

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
-import { hashSchema } from '@grapevine/shared/contracts/identifiers.ts';
-import { messageProofSchema } from '@grapevine/shared/contracts/proof.ts';
+import { messageProofSchema } from '@grapevine/shared/contracts/cluster/proof.ts';
+import { hashSchema } from '@grapevine/shared/contracts/input/identifiers.ts';
 import type { AuditState } from '@grapevine/shared/verifier/audit/report.ts';
 import { type Expectations, verifyMessageProof } from '@grapevine/shared/verifier/verify-message.ts';
 import type { Command } from 'commander';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { createServer } from 'node:http';
 import test from 'node:test';
 import { type Comparison, comparisonSchema } from '@grapevine/shared/contracts/node-api.ts';
-import { problemSchema } from '@grapevine/shared/errors/problem.ts';
+import { problemSchema } from '@grapevine/shared/contracts/problem.ts';
 import { listen } from '@grapevine/shared/http/listen.ts';
 import { codeOf, TestNode } from '@grapevine/test/fixtures/node-http.ts';
 import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';

@@ -1,7 +1,7 @@
+import { compareHeads } from '@grapevine/shared/contracts/cluster/compare-heads.ts';
 import type { Comparison, Member, OriginComparison, SignedHeadJson } from '@grapevine/shared/contracts/node-api.ts';
+import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { toHex } from '@grapevine/shared/log/bytes.ts';
-import { compareHeads } from '@grapevine/shared/log/compare-heads.ts';
 import type { HeadVerifier } from '@grapevine/shared/log/head.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import { findForkAt } from '../../integrity/forks/find-fork-at.ts';

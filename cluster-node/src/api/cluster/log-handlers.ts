@@ -1,4 +1,4 @@
-import { headsAfter } from '@grapevine/shared/contracts/audit.ts';
+import { headsAfter } from '@grapevine/shared/contracts/cluster/audit.ts';
 import { emptyRoot, type TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { NodeFacade } from '../../node-facade.ts';
 import type { Handlers } from '../dispatcher.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { repairReportSchema } from '@grapevine/shared/contracts/repair.ts';
-import { problemSchema } from '@grapevine/shared/errors/problem.ts';
+import { repairReportSchema } from '@grapevine/shared/contracts/cluster/repair.ts';
+import { problemSchema } from '@grapevine/shared/contracts/problem.ts';
 import { codeOf, TestNode, vouched } from '@grapevine/test/fixtures/node-http.ts';
 import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
 import { createRepairs, segmentsOf } from '../../integrity/damage/scrubber.fixture.ts';

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer, get, type IncomingMessage, type RequestListener } from 'node:http';
 import test from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
+import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { listen } from '@grapevine/shared/http/listen.ts';
 import { lastingPort } from '@grapevine/test/fixtures/lasting-port.ts';

@@ -2,7 +2,7 @@ import type { ServerResponse } from 'node:http';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
+import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { NodeFacade } from '../../node-facade.ts';
 import { segmentHeadSize } from '../../replication/wire/segment.ts';

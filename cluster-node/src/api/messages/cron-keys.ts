@@ -1,5 +1,5 @@
-import type { Draft } from '@grapevine/shared/contracts/message.ts';
-import { repetitionOf } from '@grapevine/shared/contracts/queue-headers.ts';
+import type { Draft } from '@grapevine/shared/contracts/messages/message.ts';
+import { repetitionOf } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Identity } from '@grapevine/shared/identity/identity.ts';
 import { isSharedKey } from '@grapevine/shared/identity/publish-rules.ts';

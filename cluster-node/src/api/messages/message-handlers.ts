@@ -1,7 +1,7 @@
-import { encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
-import type { HistoryKind } from '@grapevine/shared/contracts/expired-history.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
-import { namedTopics, parseSelection, selects, selectsTopic } from '@grapevine/shared/contracts/selection.ts';
+import { namedTopics, parseSelection, selects, selectsTopic } from '@grapevine/shared/contracts/messages/selection.ts';
+import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import type { HistoryKind } from '@grapevine/shared/contracts/positions/expired-history.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';

@@ -1,4 +1,4 @@
-import type { MessageProof } from '@grapevine/shared/contracts/proof.ts';
+import type { MessageProof } from '@grapevine/shared/contracts/cluster/proof.ts';
 import { type Entry, encodeEntry } from '@grapevine/shared/log/entry.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import { headToJson } from '../../integrity/forks/signed-head.ts';

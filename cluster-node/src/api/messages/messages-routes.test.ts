@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { request } from 'node:http';
 import test from 'node:test';
-import { decodeToken, encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
+import { messageProofSchema } from '@grapevine/shared/contracts/cluster/proof.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
-import { draftSchema, messageSchema } from '@grapevine/shared/contracts/message.ts';
+import { draftSchema, messageSchema } from '@grapevine/shared/contracts/messages/message.ts';
 import { messagesByIdResponseSchema } from '@grapevine/shared/contracts/node-api.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
-import { messageProofSchema } from '@grapevine/shared/contracts/proof.ts';
+import { decodeToken, encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import { problemSchema } from '@grapevine/shared/contracts/problem.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { problemSchema } from '@grapevine/shared/errors/problem.ts';
 import { decodeEntry } from '@grapevine/shared/log/entry.ts';
 import { nobleHeadVerifier } from '@grapevine/shared/log/head.ts';
 import { nobleTreeHash } from '@grapevine/shared/merkle/tree-hash.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { messageCursor, readingPlace } from '@grapevine/shared/contracts/cursor.ts';
+import { messageCursor, readingPlace } from '@grapevine/shared/contracts/positions/cursor.ts';
 import { hlcToHex } from '@grapevine/shared/log/hlc.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/origin-log.ts';

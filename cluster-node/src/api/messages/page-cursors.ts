@@ -1,13 +1,14 @@
 /** Cursors for the position of a reader before and after a page of a topic. */
+
+import type { MessagesResponse } from '@grapevine/shared/contracts/node-api.ts';
 import {
   decodeCursor,
   encodeCursor,
   notACursor,
   splitCursor,
   type TopicPosition,
-} from '@grapevine/shared/contracts/cursor.ts';
-import type { MessagesResponse } from '@grapevine/shared/contracts/node-api.ts';
-import { decodeWatermarks, encodeWatermarks } from '@grapevine/shared/contracts/watermarks.ts';
+} from '@grapevine/shared/contracts/positions/cursor.ts';
+import { decodeWatermarks, encodeWatermarks } from '@grapevine/shared/contracts/positions/watermarks.ts';
 import { hlcFromHex, hlcToHex } from '@grapevine/shared/log/hlc.ts';
 import type { TopicPlace } from '../../storage/views/postings.ts';
 import { type Clocks, ReadProgress } from '../../storage/views/read-progress.ts';

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
-import { publishResponseSchema } from '@grapevine/shared/contracts/publish.ts';
-import { publishBatchResponseSchema } from '@grapevine/shared/contracts/publish-batch.ts';
+import { publishResponseSchema } from '@grapevine/shared/contracts/messages/publish.ts';
+import { publishBatchResponseSchema } from '@grapevine/shared/contracts/messages/publish-batch.ts';
+import { problemSchema } from '@grapevine/shared/contracts/problem.ts';
+import type { GrantedScope } from '@grapevine/shared/contracts/scopes.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { problemSchema } from '@grapevine/shared/errors/problem.ts';
-import type { GrantedScope } from '@grapevine/shared/identity/scopes.ts';
 import { codeOf, TestNode, vouched } from '@grapevine/test/fixtures/node-http.ts';
 
 function publishOf(

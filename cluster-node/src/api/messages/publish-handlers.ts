@@ -1,7 +1,7 @@
+import type { PublishRequest, PublishResponse } from '@grapevine/shared/contracts/messages/publish.ts';
+import type { PublishInBatch } from '@grapevine/shared/contracts/messages/publish-batch.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { previousRelease } from '@grapevine/shared/contracts/previous-release.ts';
-import type { PublishRequest, PublishResponse } from '@grapevine/shared/contracts/publish.ts';
-import type { PublishInBatch } from '@grapevine/shared/contracts/publish-batch.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { type Identity, requireScope } from '@grapevine/shared/identity/identity.ts';
 import { draftAs } from '@grapevine/shared/identity/publish-rules.ts';

@@ -1,5 +1,5 @@
 import { limits } from '@grapevine/shared/contracts/limits.ts';
-import type { Message } from '@grapevine/shared/contracts/message.ts';
+import type { Message } from '@grapevine/shared/contracts/messages/message.ts';
 import type { Identity } from '@grapevine/shared/identity/identity.ts';
 import { isEndUser } from '@grapevine/shared/shares/end-user.ts';
 

@@ -1,4 +1,4 @@
-import type { SchemaInfo } from '@grapevine/shared/contracts/message-schema.ts';
+import type { SchemaInfo } from '@grapevine/shared/contracts/messages/message-schema.ts';
 import { operations } from '@grapevine/shared/contracts/operations.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Identity } from '@grapevine/shared/identity/identity.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { type SyncResponse, syncResponseSchema } from '@grapevine/shared/contracts/node-api.ts';
+import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { codeOf, TestNode } from '@grapevine/test/fixtures/node-http.ts';
 
 async function sync(node: TestNode, query: string): Promise<SyncResponse> {

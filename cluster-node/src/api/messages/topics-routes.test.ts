@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import test from 'node:test';
-import { encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
-import { encodeCursor } from '@grapevine/shared/contracts/cursor.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
-import type { Message } from '@grapevine/shared/contracts/message.ts';
+import type { Message } from '@grapevine/shared/contracts/messages/message.ts';
 import {
   type MessagesResponse,
   messagesResponseSchema,
   topicSchema,
   topicsResponseSchema,
 } from '@grapevine/shared/contracts/node-api.ts';
+import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import { encodeCursor } from '@grapevine/shared/contracts/positions/cursor.ts';
 import { hlcFromHex, hlcMs } from '@grapevine/shared/log/hlc.ts';
 import { codeOf, TestNode } from '@grapevine/test/fixtures/node-http.ts';
 

@@ -1,6 +1,6 @@
-import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
-import type { MessageCount } from '@grapevine/shared/contracts/message-count.ts';
+import type { MessageCount } from '@grapevine/shared/contracts/messages/message-count.ts';
+import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import type { Views } from '../../storage/views/views.ts';
 
 /** The header that `useMessages` sets on an edit. */

@@ -1,4 +1,4 @@
-import type { LeaseResponse, SettleRequest, WorkResponse } from '@grapevine/shared/contracts/queue-api.ts';
+import type { LeaseResponse, SettleRequest, WorkResponse } from '@grapevine/shared/contracts/queues/queue-api.ts';
 import type { Identity } from '@grapevine/shared/identity/identity.ts';
 import type { LeaseWait, QueueService } from '../../queues/driver/queue-service.ts';
 import { requireGroupAccess } from './queue-access.ts';

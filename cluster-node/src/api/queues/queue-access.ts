@@ -1,4 +1,4 @@
-import { isDeadLetterTopic } from '@grapevine/shared/contracts/queue-headers.ts';
+import { isDeadLetterTopic } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Identity } from '@grapevine/shared/identity/identity.ts';
 import { mayPost } from '@grapevine/shared/identity/publish-rules.ts';

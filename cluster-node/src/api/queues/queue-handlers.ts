@@ -1,8 +1,8 @@
-import { encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
+import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import type { queueOperations } from '@grapevine/shared/contracts/operations.ts';
-import { leaseCallHeader, leaseCallSchema } from '@grapevine/shared/contracts/queue-api.ts';
+import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import { leaseCallHeader, leaseCallSchema } from '@grapevine/shared/contracts/queues/queue-api.ts';
 import { closeSignal } from '@grapevine/shared/http/close-signal.ts';
-import { parseInput } from '@grapevine/shared/http/parse.ts';
 import type { QueueService } from '../../queues/driver/queue-service.ts';
 import type { Exchange, Handlers } from '../dispatcher.ts';
 import type { RequestBatchOptions } from '../request-batch.ts';

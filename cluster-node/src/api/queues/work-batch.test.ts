@@ -1,10 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { identityHeader } from '@grapevine/shared/contracts/headers.ts';
-import { publishBatchResponseSchema } from '@grapevine/shared/contracts/publish-batch.ts';
-import { leaseCallHeader, leaseResponseSchema, workResponseSchema } from '@grapevine/shared/contracts/queue-api.ts';
+import { publishBatchResponseSchema } from '@grapevine/shared/contracts/messages/publish-batch.ts';
+import { problemSchema } from '@grapevine/shared/contracts/problem.ts';
+import {
+  leaseCallHeader,
+  leaseResponseSchema,
+  workResponseSchema,
+} from '@grapevine/shared/contracts/queues/queue-api.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { problemSchema } from '@grapevine/shared/errors/problem.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { FakeNode } from '@grapevine/test/fixtures/fake-node.ts';
 import { MemoryQueues } from '@grapevine/test/fixtures/memory-queues.ts';

@@ -1,7 +1,7 @@
+import { parseInput } from '@grapevine/shared/contracts/input/parse.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import { operations, type RequestOf, type ResponseOf } from '@grapevine/shared/contracts/operations.ts';
-import { groupNameSchema, type SettleRequest } from '@grapevine/shared/contracts/queue-api.ts';
-import { parseInput } from '@grapevine/shared/http/parse.ts';
+import { groupNameSchema, type SettleRequest } from '@grapevine/shared/contracts/queues/queue-api.ts';
 import { type Identity, requireScope } from '@grapevine/shared/identity/identity.ts';
 import { z } from 'zod';
 import type { QueueService } from '../../queues/driver/queue-service.ts';

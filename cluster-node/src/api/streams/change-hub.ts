@@ -1,6 +1,6 @@
 import type { ServerResponse } from 'node:http';
-import { encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
 import { type ChangesEvent, streamKeepAliveMs, type Topic } from '@grapevine/shared/contracts/node-api.ts';
+import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Views } from '../../storage/views/views.ts';
 

@@ -1,5 +1,5 @@
 import type { ServerResponse } from 'node:http';
-import { decodeToken, encodeToken, type Vector } from '@grapevine/shared/contracts/consistency-token.ts';
+import { decodeToken, encodeToken, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { everyTopic, type TopicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import { cut, heartbeat, opening, type StreamPart } from './stream-format.ts';
 

@@ -1,8 +1,8 @@
 /** The text of `/v1/stream`, a `text/event-stream` (WHATWG HTML, section 9.2). */
 
-import { GrowingToken, type Vector } from '@grapevine/shared/contracts/consistency-token.ts';
-import { expiredEvent } from '@grapevine/shared/contracts/expired-history.ts';
 import type { ErasedMessage } from '@grapevine/shared/contracts/node-api.ts';
+import { GrowingToken, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import { expiredEvent } from '@grapevine/shared/contracts/positions/expired-history.ts';
 import { messageJson } from '../../storage/views/message-json.ts';
 import type { CompleteEntry } from '../../storage/views/stored-entry.ts';
 

@@ -1,5 +1,5 @@
-import { decodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
-import { requireTopicName } from '@grapevine/shared/contracts/topic-name.ts';
+import { requireTopicName } from '@grapevine/shared/contracts/messages/topic-name.ts';
+import { decodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { topicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import type { NodeFacade } from '../../node-facade.ts';
 import type { Relay } from '../../relay/relay.ts';

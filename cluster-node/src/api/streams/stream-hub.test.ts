@@ -4,11 +4,11 @@ import { createServer, IncomingMessage, request, ServerResponse } from 'node:htt
 import { Socket } from 'node:net';
 import test, { type TestContext } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { parseEventStream } from '@grapevine/shared/cluster-client/event-stream.ts';
-import { decodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
+import { parseEventStream } from '@grapevine/shared/bff/cluster-client/streams/event-stream.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
-import { messageSchema } from '@grapevine/shared/contracts/message.ts';
-import { publishRequestSchema } from '@grapevine/shared/contracts/publish.ts';
+import { messageSchema } from '@grapevine/shared/contracts/messages/message.ts';
+import { publishRequestSchema } from '@grapevine/shared/contracts/messages/publish.ts';
+import { decodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { listen } from '@grapevine/shared/http/listen.ts';
 import { sendProblem } from '@grapevine/shared/http/problem-handler.ts';

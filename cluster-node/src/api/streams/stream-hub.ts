@@ -1,6 +1,6 @@
 import type { ServerResponse } from 'node:http';
-import { decodeToken, encodeToken, type Vector } from '@grapevine/shared/contracts/consistency-token.ts';
 import { streamKeepAliveMs } from '@grapevine/shared/contracts/node-api.ts';
+import { decodeToken, encodeToken, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { erasuresTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { NodeFacade } from '../../node-facade.ts';

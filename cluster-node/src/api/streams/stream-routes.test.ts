@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type ClientRequest, get, type IncomingMessage } from 'node:http';
 import test from 'node:test';
-import { parseEventStream, type ServerSentEvent } from '@grapevine/shared/cluster-client/event-stream.ts';
-import { encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
+import { parseEventStream, type ServerSentEvent } from '@grapevine/shared/bff/cluster-client/streams/event-stream.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
-import { type Message, messageSchema } from '@grapevine/shared/contracts/message.ts';
+import { type Message, messageSchema } from '@grapevine/shared/contracts/messages/message.ts';
+import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { codeOf, TestNode, vouched } from '@grapevine/test/fixtures/node-http.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 

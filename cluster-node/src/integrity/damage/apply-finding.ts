@@ -1,4 +1,4 @@
-import { equalBytes } from '@grapevine/shared/log/bytes.ts';
+import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import type { Batch } from '../../storage/store/batch.ts';
 import { seqKey } from '../../storage/store/keys.ts';
 import { putQuarantined } from '../../storage/store/quarantine.ts';

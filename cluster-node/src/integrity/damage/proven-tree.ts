@@ -1,4 +1,4 @@
-import { equalBytes } from '@grapevine/shared/log/bytes.ts';
+import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import { foldPeaks } from '@grapevine/shared/merkle/frontier.ts';
 import { type NodeId, peaks } from '@grapevine/shared/merkle/geometry.ts';

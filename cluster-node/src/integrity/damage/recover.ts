@@ -1,4 +1,4 @@
-import { equalBytes } from '@grapevine/shared/log/bytes.ts';
+import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import { rootAt } from '@grapevine/shared/merkle/tree-reader.ts';
 import { Batch } from '../../storage/store/batch.ts';

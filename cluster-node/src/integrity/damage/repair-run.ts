@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { maxRangesListed, type OriginRepair, type RepairRequest } from '@grapevine/shared/contracts/cluster/repair.ts';
 import type { Fork } from '@grapevine/shared/contracts/node-api.ts';
-import { maxRangesListed, type OriginRepair, type RepairRequest } from '@grapevine/shared/contracts/repair.ts';
 import { readHeads } from '../../storage/store/head-record.ts';
 import type { LogStore } from '../../storage/store/log-store.ts';
 import { type Finding, OriginScrub } from './origin-scrub.ts';

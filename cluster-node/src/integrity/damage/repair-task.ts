@@ -1,4 +1,4 @@
-import type { OriginRepair, RepairRequest } from '@grapevine/shared/contracts/repair.ts';
+import type { OriginRepair, RepairRequest } from '@grapevine/shared/contracts/cluster/repair.ts';
 
 /** A repair that an operator requested: of damaged data (`RepairRun`) or of forked logs (`AdoptRun`). */
 export interface RepairTask {

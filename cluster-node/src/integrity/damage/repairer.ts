@@ -1,5 +1,5 @@
-import { equalBytes } from '@grapevine/shared/log/bytes.ts';
-import { DecodeError } from '@grapevine/shared/log/decode-error.ts';
+import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
+import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
 import { hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Logger } from 'pino';

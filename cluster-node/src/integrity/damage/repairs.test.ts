@@ -1,7 +1,11 @@
 import assert from 'node:assert/strict';
 import { beforeEach, describe, it } from 'node:test';
+import {
+  type RepairReport,
+  type RepairRequestInput,
+  repairRequestSchema,
+} from '@grapevine/shared/contracts/cluster/repair.ts';
 import type { Fork } from '@grapevine/shared/contracts/node-api.ts';
-import { type RepairReport, type RepairRequestInput, repairRequestSchema } from '@grapevine/shared/contracts/repair.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/origin-log.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';

@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { type RepairReport, type RepairRequest, repairResponseMs } from '@grapevine/shared/contracts/repair.ts';
+import { type RepairReport, type RepairRequest, repairResponseMs } from '@grapevine/shared/contracts/cluster/repair.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Stoppable } from '@grapevine/shared/process/lifecycle.ts';
 import type { Logger } from 'pino';

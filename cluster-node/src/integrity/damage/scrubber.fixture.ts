@@ -1,5 +1,5 @@
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
-import { createLogger } from '@grapevine/shared/telemetry/logging.ts';
+import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import type { LogStore } from '../../storage/store/log-store.ts';

@@ -1,4 +1,4 @@
-import { equalBytes } from '@grapevine/shared/log/bytes.ts';
+import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import { unlessDamaged } from '../../storage/store/damage.ts';
 import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import { successor } from '../../storage/store/keys.ts';

@@ -1,4 +1,4 @@
-import { topicNameSchema } from '@grapevine/shared/contracts/topic-name.ts';
+import { topicNameSchema } from '@grapevine/shared/contracts/messages/topic-name.ts';
 import { segmentFirstHlc } from '../../replication/wire/segment.ts';
 import { DataDamage, readStored, unlessDamaged } from '../../storage/store/damage.ts';
 import type { KeyValueReader } from '../../storage/store/key-value.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
-import { createLogger } from '@grapevine/shared/telemetry/logging.ts';
+import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { OriginLog, startHlc, type TestMessage } from '@grapevine/test/fixtures/origin-log.ts';
 import { checkData } from '../../fsck.ts';
 import { nodeHeadVerifier } from '../../replication/crypto/ed25519.ts';

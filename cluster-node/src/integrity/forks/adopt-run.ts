@@ -1,7 +1,11 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { maxMessagesListed, type OriginRepair, type SetAsideReport } from '@grapevine/shared/contracts/repair.ts';
+import {
+  maxMessagesListed,
+  type OriginRepair,
+  type SetAsideReport,
+} from '@grapevine/shared/contracts/cluster/repair.ts';
+import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { toHex } from '@grapevine/shared/log/bytes.ts';
 import { hashAt } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Logger } from 'pino';

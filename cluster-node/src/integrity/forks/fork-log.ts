@@ -8,7 +8,7 @@
  * ```
  */
 import { type Fork, forkSchema } from '@grapevine/shared/contracts/node-api.ts';
-import { ByteWriter, fromHex } from '@grapevine/shared/log/bytes.ts';
+import { ByteWriter, fromHex } from '@grapevine/shared/encoding/bytes.ts';
 import type { Batch } from '../../storage/store/batch.ts';
 import { damaged } from '../../storage/store/damage.ts';
 import type { KeyValueReader } from '../../storage/store/key-value.ts';

@@ -1,5 +1,5 @@
+import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { DecodeError } from '@grapevine/shared/log/decode-error.ts';
 import { withSegment } from '../../replication/core/grow-tree.ts';
 import { decodeSegment, type Segment } from '../../replication/wire/segment.ts';
 import { DataDamage } from '../../storage/store/damage.ts';

@@ -1,6 +1,6 @@
 /** Converts signed heads and forks to and from the JSON of the API. */
 import type { Fork, ForkSide, SignedHeadJson } from '@grapevine/shared/contracts/node-api.ts';
-import { toHex } from '@grapevine/shared/log/bytes.ts';
+import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import { hlcFromHex, hlcToHex } from '@grapevine/shared/log/hlc.ts';
 import type { FoundFork, FoundSide } from './find-fork.ts';

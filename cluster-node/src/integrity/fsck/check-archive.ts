@@ -1,4 +1,4 @@
-import { toHex } from '@grapevine/shared/log/bytes.ts';
+import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { Archive, StoredObject } from '../../storage/archive/archive.ts';
 import { isArchiveFailure } from '../../storage/archive/archive-failure.ts';

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { equalBytes, toHex } from '@grapevine/shared/log/bytes.ts';
+import { equalBytes, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import { hashesInTile, leavesOfTile } from '@grapevine/shared/merkle/tiles.ts';
 import { emptyRoot, hashLength } from '@grapevine/shared/merkle/tree-hash.ts';

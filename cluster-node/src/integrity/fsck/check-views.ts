@@ -1,4 +1,4 @@
-import { equalBytes, toHex } from '@grapevine/shared/log/bytes.ts';
+import { equalBytes, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { hlcToHex } from '@grapevine/shared/log/hlc.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import { readHead } from '../../storage/store/head-record.ts';

@@ -1,6 +1,6 @@
 import type { Now } from '../../replication/core/ports.ts';
+import { Timers } from './collections/timers.ts';
 import type { GroupQueue } from './group-queue.ts';
-import { Timers } from './timers.ts';
 
 export interface AgendaPorts {
   readonly mayDeliver: (group: string, nowMs: number) => boolean;

@@ -1,6 +1,6 @@
 import type { DeadLetter, QueueEffect, Refusal } from './events.ts';
-import type { JobResult } from './job-result.ts';
-import type { QueueRecord } from './records.ts';
+import type { JobResult } from './jobs/job-result.ts';
+import type { QueueRecord } from './records/records.ts';
 
 /** Collects the effects of one step of the queues, in order. */
 export class Effects {

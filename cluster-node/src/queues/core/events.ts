@@ -1,7 +1,7 @@
-import type { JobResult } from './job-result.ts';
-import type { JobQuery, JobState } from './job-states.ts';
-import type { GroupRules, Place, PlacedRecord, QueueRecord, Token } from './records.ts';
-import type { VoteRequest, VoteResponse } from './voter.ts';
+import type { JobResult } from './jobs/job-result.ts';
+import type { JobQuery, JobState } from './jobs/job-states.ts';
+import type { VoteRequest, VoteResponse } from './ownership/voter.ts';
+import type { GroupRules, Place, PlacedRecord, QueueRecord, Token } from './records/records.ts';
 
 /** A message that a worker gets. The worker has it for `leaseMs` from its request on, unless it extends the lease. */
 export interface Delivery extends Place {

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { isSkippedBy } from './job-filter.ts';
+import { isSkippedBy } from './groups/job-filter.ts';
 import { SingleNode } from './queues.fixture.ts';
-import { decodeRecord, encodeRecord } from './record-bytes.ts';
-import { toStoredRules } from './stored-rules.ts';
+import { decodeRecord, encodeRecord } from './records/record-bytes.ts';
+import { toStoredRules } from './records/stored-rules.ts';
 
 const filter = { author: 'ada' };
 const [ada, bob] = [{ author: 'ada' }, { author: 'bob' }];

@@ -1,13 +1,13 @@
 import type { Random } from '@grapevine/shared/ports/random.ts';
-import type { Confirmed } from './confirmations.ts';
-import type { DeliveryRates } from './delivery-rates.ts';
+import type { PlaceMap } from './collections/place-map.ts';
+import type { DeliveryRates } from './delivery/delivery-rates.ts';
 import type { Effects } from './effects.ts';
 import type { DeadLetter } from './events.ts';
-import type { Inheritance } from './inheritance.ts';
-import type { JobResult, ResultPorts } from './job-result.ts';
+import type { JobResult, ResultPorts } from './jobs/job-result.ts';
 import type { MessageReader } from './message.ts';
-import type { PlaceMap } from './place-map.ts';
-import type { GroupRecord, Place } from './records.ts';
+import type { Confirmed } from './ownership/confirmations.ts';
+import type { Inheritance } from './ownership/inheritance.ts';
+import type { GroupRecord, Place } from './records/records.ts';
 
 export interface LeaseOptions {
   /** How long a worker has a message without an extension, in milliseconds. */

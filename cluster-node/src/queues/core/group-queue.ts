@@ -1,15 +1,15 @@
 import type { Now } from '../../replication/core/ports.ts';
-import { Backlog } from './backlog.ts';
+import { InFlight } from './delivery/in-flight.ts';
+import { WorkerReports } from './delivery/worker-reports.ts';
 import type { Delivery } from './events.ts';
 import type { GroupPorts } from './group-ports.ts';
-import type { GroupState } from './group-state.ts';
-import { InFlight } from './in-flight.ts';
-import { holdOf, leaseRecords } from './lease-records.ts';
+import type { GroupState } from './groups/group-state.ts';
 import type { Message } from './message.ts';
-import type { GroupRecord, GroupRules, Place, Token } from './records.ts';
-import { WaitingMessages } from './waiting-messages.ts';
-import type { WaitingReason } from './waiting-reason.ts';
-import { WorkerReports } from './worker-reports.ts';
+import { holdOf, leaseRecords } from './records/lease-records.ts';
+import type { GroupRecord, GroupRules, Place, Token } from './records/records.ts';
+import { Backlog } from './waiting/backlog.ts';
+import { WaitingMessages } from './waiting/waiting-messages.ts';
+import type { WaitingReason } from './waiting/waiting-reason.ts';
 
 /** A worker that waits for messages. */
 interface Want {

@@ -1,7 +1,7 @@
-import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
-import type { MessageFilter } from '@grapevine/shared/contracts/message-filter.ts';
-import type { Repetition } from '@grapevine/shared/contracts/repetition.ts';
-import type { Place, Token } from './records.ts';
+import type { MessageFilter } from '@grapevine/shared/contracts/messages/message-filter.ts';
+import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import type { Repetition } from '@grapevine/shared/contracts/queues/repetition.ts';
+import type { Place, Token } from './records/records.ts';
 
 /** 0 is delivered first, 1 is usual. */
 export type Priority = 0 | 1 | 2;

@@ -1,11 +1,13 @@
 import type { Now } from '../../replication/core/ports.ts';
-import type { AbandonedCalls } from './abandoned-calls.ts';
 import type { Agenda } from './agenda.ts';
-import { ChangeWriter } from './change-writer.ts';
-import { Checkpoints } from './checkpoints.ts';
-import type { Confirmation, Confirmations, Confirmed } from './confirmations.ts';
-import { DeliveryRates } from './delivery-rates.ts';
+import { PlaceMap } from './collections/place-map.ts';
+import type { AbandonedCalls } from './delivery/abandoned-calls.ts';
+import { DeliveryRates } from './delivery/delivery-rates.ts';
+import { leaseMsOf } from './delivery/leases.ts';
 import type { DeadLetter, GroupRequest } from './events.ts';
+import type { GroupPorts } from './group-ports.ts';
+import { GroupQueue } from './group-queue.ts';
+import { ChangeWriter } from './groups/change-writer.ts';
 import {
   type Change,
   type ChangePlan,
@@ -13,20 +15,18 @@ import {
   isSameReading,
   planChange,
   planRestatement,
-} from './group-changes.ts';
-import type { GroupPorts } from './group-ports.ts';
-import { GroupQueue } from './group-queue.ts';
-import type { GroupState } from './group-state.ts';
-import { Inheritance } from './inheritance.ts';
-import { cancelJob, leaseJob } from './job-control.ts';
-import type { JobResult } from './job-result.ts';
-import { type JobQuery, type JobStatePorts, JobStates } from './job-states.ts';
-import type { KnownRecords } from './known-records.ts';
-import { leaseMsOf } from './leases.ts';
-import type { PendingChanges } from './pending-changes.ts';
-import { PlaceMap } from './place-map.ts';
-import type { Claim, GroupRecord, Place, QueueRecord, Token } from './records.ts';
-import { slotOf } from './slots.ts';
+} from './groups/group-changes.ts';
+import type { GroupState } from './groups/group-state.ts';
+import type { PendingChanges } from './groups/pending-changes.ts';
+import { cancelJob, leaseJob } from './jobs/job-control.ts';
+import type { JobResult } from './jobs/job-result.ts';
+import { type JobQuery, type JobStatePorts, JobStates } from './jobs/job-states.ts';
+import type { Confirmation, Confirmations, Confirmed } from './ownership/confirmations.ts';
+import { Inheritance } from './ownership/inheritance.ts';
+import { slotOf } from './ownership/slots.ts';
+import { Checkpoints } from './records/checkpoints.ts';
+import type { KnownRecords } from './records/known-records.ts';
+import type { Claim, GroupRecord, Place, QueueRecord, Token } from './records/records.ts';
 
 /** What the slots of a node share. */
 export interface SlotPorts extends Pick<GroupPorts, 'options' | 'reader' | 'results' | 'random' | 'effects'> {

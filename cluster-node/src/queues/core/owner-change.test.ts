@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
-import { DeliveryRates } from './delivery-rates.ts';
+import { DeliveryRates } from './delivery/delivery-rates.ts';
 import { Effects } from './effects.ts';
 import { GroupQueue } from './group-queue.ts';
-import { GroupState } from './group-state.ts';
-import { Inheritance } from './inheritance.ts';
+import { GroupState } from './groups/group-state.ts';
+import { Inheritance } from './ownership/inheritance.ts';
+import { slotOf } from './ownership/slots.ts';
 import { SingleNode } from './queues.fixture.ts';
-import { noReplay } from './records.ts';
-import { slotOf } from './slots.ts';
+import { noReplay } from './records/records.ts';
 
 function nodeWithLeasedJob() {
   const node = new SingleNode();

@@ -1,10 +1,10 @@
-import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
-import type { MessageFilter } from '@grapevine/shared/contracts/message-filter.ts';
-import { nextRunMs, type Repetition } from '@grapevine/shared/contracts/repetition.ts';
-import { isSkippedBy } from './job-filter.ts';
-import type { JobResult, ResultReader } from './job-result.ts';
+import type { MessageFilter } from '@grapevine/shared/contracts/messages/message-filter.ts';
+import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import { nextRunMs, type Repetition } from '@grapevine/shared/contracts/queues/repetition.ts';
+import { isSkippedBy } from './groups/job-filter.ts';
+import type { JobResult, ResultReader } from './jobs/job-result.ts';
 import type { MessageReader, Position, Priority } from './message.ts';
-import type { Place, PlacedRecord, QueueRecord } from './records.ts';
+import type { Place, PlacedRecord, QueueRecord } from './records/records.ts';
 
 export interface SimMessage {
   readonly kind: 'message';

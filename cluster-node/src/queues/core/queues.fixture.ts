@@ -3,7 +3,7 @@ import type { Now } from '../../replication/core/ports.ts';
 import type { DeadLetter, Delivery, Outcome, QueueEffect, QueueEvent, SettlementResult } from './events.ts';
 import { entryOf, QueueDisk, type SimEntry, type SimMessage } from './queue-disk.fixture.ts';
 import { Queues } from './queues.ts';
-import type { GroupRules } from './records.ts';
+import type { GroupRules } from './records/records.ts';
 
 const origin = 'a';
 

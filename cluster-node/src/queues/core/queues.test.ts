@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { Delivery } from './events.ts';
-import { GroupState } from './group-state.ts';
+import { GroupState } from './groups/group-state.ts';
+import { slotOf } from './ownership/slots.ts';
 import type { SimMessage } from './queue-disk.fixture.ts';
 import { SingleNode } from './queues.fixture.ts';
-import { slotOf } from './slots.ts';
 
 const seqs = (deliveries: readonly Delivery[]): number[] => deliveries.map(({ seq }) => seq);
 

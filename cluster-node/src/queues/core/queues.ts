@@ -1,23 +1,23 @@
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { Now } from '../../replication/core/ports.ts';
-import { AbandonedCalls } from './abandoned-calls.ts';
 import { Agenda } from './agenda.ts';
-import { Confirmations } from './confirmations.ts';
+import { AbandonedCalls } from './delivery/abandoned-calls.ts';
 import { Effects } from './effects.ts';
 import type { GroupRequest, QueueEffect, QueueEvent } from './events.ts';
 import type { LeaseOptions } from './group-ports.ts';
 import type { GroupQueue } from './group-queue.ts';
-import type { GroupState } from './group-state.ts';
-import type { ResultReader } from './job-result.ts';
-import { KnownRecords } from './known-records.ts';
+import type { GroupState } from './groups/group-state.ts';
+import { PendingChanges } from './groups/pending-changes.ts';
+import type { ResultReader } from './jobs/job-result.ts';
 import type { MessageReader } from './message.ts';
 import { OwnedSlot, type SlotPorts } from './owned-slot.ts';
-import { Ownership, type OwnershipOptions } from './ownership.ts';
-import { PendingChanges } from './pending-changes.ts';
-import type { Claim, Place, QueueRecord } from './records.ts';
-import { slotOf } from './slots.ts';
-import { majorityOf, Voter } from './voter.ts';
-import type { WaitingReason } from './waiting-reason.ts';
+import { Confirmations } from './ownership/confirmations.ts';
+import { Ownership, type OwnershipOptions } from './ownership/ownership.ts';
+import { slotOf } from './ownership/slots.ts';
+import { majorityOf, Voter } from './ownership/voter.ts';
+import { KnownRecords } from './records/known-records.ts';
+import type { Claim, Place, QueueRecord } from './records/records.ts';
+import type { WaitingReason } from './waiting/waiting-reason.ts';
 
 export interface QueuesOptions extends OwnershipOptions, LeaseOptions {
   /** Whether this node's disk was lost or restored from a backup since it last voted. */

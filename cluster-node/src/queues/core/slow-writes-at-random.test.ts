@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
-import { compareTokens, noReplay } from './records.ts';
+import { compareTokens, noReplay } from './records/records.ts';
 import { SlowNode } from './slow-node.fixture.ts';
 
 const seeds = 300;

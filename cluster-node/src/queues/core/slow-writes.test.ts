@@ -1,7 +1,7 @@
 /** Records can take long to reach the disk and the voters, or fail, while other requests arrive. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { GroupState } from './group-state.ts';
+import { GroupState } from './groups/group-state.ts';
 import { SingleNode } from './queues.fixture.ts';
 
 const done = { kind: 'done' };

@@ -4,7 +4,7 @@ import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
-import { GroupState } from '../core/group-state.ts';
+import { GroupState } from '../core/groups/group-state.ts';
 import { BacklogDepths } from './backlog-depths.ts';
 
 test('the count of a long backlog is reused for a while, but not once it is short or replayed', async () => {

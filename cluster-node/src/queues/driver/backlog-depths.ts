@@ -1,9 +1,9 @@
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { KeyValueReader } from '../../storage/store/key-value.ts';
-import { isSameReading } from '../core/group-changes.ts';
-import type { GroupState } from '../core/group-state.ts';
-import type { GroupRules, Token } from '../core/records.ts';
+import { isSameReading } from '../core/groups/group-changes.ts';
+import type { GroupState } from '../core/groups/group-state.ts';
+import type { GroupRules, Token } from '../core/records/records.ts';
 import { costPerMessage, unsettledMessages } from './unsettled-messages.ts';
 
 /** Backlogs up to this length are counted for each report: about 10 ms. */

@@ -5,9 +5,9 @@ import { OriginLog, startHlc } from '@grapevine/test/fixtures/origin-log.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
-import { GroupState } from '../core/group-state.ts';
-import { noReplay } from '../core/records.ts';
-import type { WaitingReason } from '../core/waiting-reason.ts';
+import { GroupState } from '../core/groups/group-state.ts';
+import { noReplay } from '../core/records/records.ts';
+import type { WaitingReason } from '../core/waiting/waiting-reason.ts';
 import { BacklogFigures } from './backlog-figures.ts';
 
 const startMs = Number(startHlc >> 16n);

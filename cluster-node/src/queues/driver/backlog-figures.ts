@@ -1,5 +1,5 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { deadLetterTopic, deliveryOf, isDeadLetterTopic } from '@grapevine/shared/contracts/queue-headers.ts';
+import { deadLetterTopic, deliveryOf, isDeadLetterTopic } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Logger } from 'pino';
@@ -8,10 +8,10 @@ import { unlessDamaged } from '../../storage/store/damage.ts';
 import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import type { TopicPlace } from '../../storage/views/postings.ts';
 import type { Views } from '../../storage/views/views.ts';
-import { GroupState } from '../core/group-state.ts';
+import { GroupState } from '../core/groups/group-state.ts';
 import type { Queues } from '../core/queues.ts';
-import { compareTokens, type Place, type Token } from '../core/records.ts';
-import type { WaitingReason } from '../core/waiting-reason.ts';
+import { compareTokens, type Place, type Token } from '../core/records/records.ts';
+import type { WaitingReason } from '../core/waiting/waiting-reason.ts';
 import { costPerMessage, unsettledMessages } from './unsettled-messages.ts';
 
 export interface BacklogFiguresParts {

@@ -1,8 +1,8 @@
-import { covers, type Vector } from '@grapevine/shared/contracts/consistency-token.ts';
+import { covers, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { UnfinishedMessage, UnfinishedWork } from '../../storage/retention/unfinished-work.ts';
-import type { Place } from '../core/records.ts';
+import type { Place } from '../core/records/records.ts';
 import type { Survey } from './voters.ts';
 
 /** How long the responses of the voters count, in milliseconds. A node that is cut off for longer may miss a new group. */

@@ -5,7 +5,7 @@ import {
   jobKeyHeader,
   runHeader,
   timeHeaders,
-} from '@grapevine/shared/contracts/queue-headers.ts';
+} from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { entryLimits } from '@grapevine/shared/log/entry.ts';
 import type { EntryDraft } from '../../replication/core/entry-draft.ts';
 import type { CompleteEntry } from '../../storage/views/stored-entry.ts';

@@ -5,7 +5,7 @@ import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
 import { until } from '@grapevine/test/fixtures/until.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
-import { GroupState } from '../core/group-state.ts';
+import { GroupState } from '../core/groups/group-state.ts';
 import { DepthLimits } from './depth-limits.ts';
 
 const jobs = (count, topic = 'jobs') => Array(count).fill({ topic, author: 'ada', headers: {} });

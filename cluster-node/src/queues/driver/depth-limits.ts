@@ -1,9 +1,9 @@
-import { groupHeader, isDeadLetterTopic, jobAuthorHeader } from '@grapevine/shared/contracts/queue-headers.ts';
+import { groupHeader, isDeadLetterTopic, jobAuthorHeader } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Admission, Admitted } from '../../admission.ts';
 import type { EntryDraft } from '../../replication/core/entry-draft.ts';
-import type { GroupState } from '../core/group-state.ts';
-import { isSkippedBy } from '../core/job-filter.ts';
+import type { GroupState } from '../core/groups/group-state.ts';
+import { isSkippedBy } from '../core/groups/job-filter.ts';
 import { DepthEstimate, type DepthEstimateParts } from './depth-estimate.ts';
 
 export interface DepthLimitsParts extends DepthEstimateParts {

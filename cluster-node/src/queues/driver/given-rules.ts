@@ -1,8 +1,8 @@
-import { definedOnly } from '@grapevine/shared/cluster-client/defined-only.ts';
-import { normalFilter } from '@grapevine/shared/contracts/message-filter.ts';
-import type { GroupSettings } from '@grapevine/shared/contracts/queue-api.ts';
+import { definedOnly } from '@grapevine/shared/contracts/input/defined-only.ts';
+import { normalFilter } from '@grapevine/shared/contracts/messages/message-filter.ts';
+import type { GroupSettings } from '@grapevine/shared/contracts/queues/queue-api.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import type { GroupRules } from '../core/records.ts';
+import type { GroupRules } from '../core/records/records.ts';
 import type { Vote } from './voters.ts';
 
 type Settings = Omit<GroupSettings, 'skipBeforeMs'>;

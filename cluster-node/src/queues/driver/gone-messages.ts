@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
-import { groupHeader, repetitionOf } from '@grapevine/shared/contracts/queue-headers.ts';
-import { equalBytes } from '@grapevine/shared/log/bytes.ts';
+import { groupHeader, repetitionOf } from '@grapevine/shared/contracts/queues/queue-headers.ts';
+import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import { hlcMs } from '@grapevine/shared/log/hlc.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import { unlessDamaged } from '../../storage/store/damage.ts';
@@ -10,7 +10,7 @@ import { compareMessages } from '../../storage/views/postings.ts';
 import { keyOfTopic } from '../../storage/views/state-records.ts';
 import { walkKey } from '../../storage/views/topic-state.ts';
 import type { Views } from '../../storage/views/views.ts';
-import type { Place } from '../core/records.ts';
+import type { Place } from '../core/records/records.ts';
 
 interface Stored {
   /** Everything that is flushed. */

@@ -1,12 +1,12 @@
-import { decodeCursor, encodeCursor } from '@grapevine/shared/contracts/cursor.ts';
+import { decodeCursor, encodeCursor } from '@grapevine/shared/contracts/positions/cursor.ts';
 import type {
   GroupList,
   GroupReport,
   GroupSummary,
   ListPart,
   WaitingMessage,
-} from '@grapevine/shared/contracts/queue-api.ts';
-import { deadLetterTopic, jobKeyOf } from '@grapevine/shared/contracts/queue-headers.ts';
+} from '@grapevine/shared/contracts/queues/queue-api.ts';
+import { deadLetterTopic, jobKeyOf } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { hlcFromHex, hlcMs, hlcToHex } from '@grapevine/shared/log/hlc.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
@@ -16,9 +16,9 @@ import { idAt } from '../../storage/store/stored-log.ts';
 import type { PostedMessage, TopicPlace } from '../../storage/views/postings.ts';
 import type { StoredEntry } from '../../storage/views/stored-entry.ts';
 import type { Views } from '../../storage/views/views.ts';
-import { GroupState } from '../core/group-state.ts';
-import type { Place } from '../core/records.ts';
-import type { WaitingReason } from '../core/waiting-reason.ts';
+import { GroupState } from '../core/groups/group-state.ts';
+import type { Place } from '../core/records/records.ts';
+import type { WaitingReason } from '../core/waiting/waiting-reason.ts';
 import { BacklogDepths } from './backlog-depths.ts';
 import type { QueueDriver, QueueNode } from './queue-driver.ts';
 import type { GroupFilter } from './queue-service.ts';

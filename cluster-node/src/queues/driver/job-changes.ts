@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
-import type { JobChangesResponse } from '@grapevine/shared/contracts/job-api.ts';
+import type { JobChangesResponse } from '@grapevine/shared/contracts/queues/job-api.ts';
 import { LRUCache } from 'lru-cache';
-import type { LogRanges, Place, QueueRecord } from '../core/records.ts';
-import { slotOf } from '../core/slots.ts';
+import { slotOf } from '../core/ownership/slots.ts';
+import type { LogRanges, Place, QueueRecord } from '../core/records/records.ts';
 
 /** Groups whose jobs have readers. A group is forgotten after a minute without a request, which takes at most 25 s. */
 const followed = { max: 10_000, ttl: 60_000, updateAgeOnGet: true } as const;

@@ -2,13 +2,13 @@ import type {
   Cancellation,
   CancellationsRequest,
   DeadLetterLease,
-} from '@grapevine/shared/contracts/job-control-api.ts';
-import type { Job } from '@grapevine/shared/contracts/queue-api.ts';
-import { isDeadLetterTopic } from '@grapevine/shared/contracts/queue-headers.ts';
+} from '@grapevine/shared/contracts/queues/job-control-api.ts';
+import type { Job } from '@grapevine/shared/contracts/queues/queue-api.ts';
+import { isDeadLetterTopic } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import type { Delivery } from '../core/events.ts';
-import type { JobQuery } from '../core/job-states.ts';
+import type { JobQuery } from '../core/jobs/job-states.ts';
 import { findJob, type JobViews } from './job-statuses.ts';
 import type { OwnerRequests } from './owner-requests.ts';
 import type { QueueDriver } from './queue-driver.ts';

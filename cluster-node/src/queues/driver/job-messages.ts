@@ -3,7 +3,7 @@ import { isArchiveFailure } from '../../storage/archive/archive-failure.ts';
 import { DataDamage } from '../../storage/store/damage.ts';
 import { type CompleteEntry, isComplete, type StoredEntry } from '../../storage/views/stored-entry.ts';
 import type { Views } from '../../storage/views/views.ts';
-import type { Place } from '../core/records.ts';
+import type { Place } from '../core/records/records.ts';
 import type { QueueNode } from './queue-driver.ts';
 import type { RecentMessages } from './recent-messages.ts';
 

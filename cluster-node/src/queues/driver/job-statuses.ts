@@ -1,12 +1,12 @@
-import type { JobStatus } from '@grapevine/shared/contracts/job-api.ts';
-import { asksForResult, jobAuthorOf, onlyGroupOf } from '@grapevine/shared/contracts/queue-headers.ts';
+import type { JobStatus } from '@grapevine/shared/contracts/queues/job-api.ts';
+import { asksForResult, jobAuthorOf, onlyGroupOf } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import { isHidden } from '../../storage/views/duplicates.ts';
 import type { Views } from '../../storage/views/views.ts';
-import { isSkippedBy } from '../core/job-filter.ts';
-import type { JobQuery, JobState } from '../core/job-states.ts';
-import type { GroupRules } from '../core/records.ts';
+import { isSkippedBy } from '../core/groups/job-filter.ts';
+import type { JobQuery, JobState } from '../core/jobs/job-states.ts';
+import type { GroupRules } from '../core/records/records.ts';
 import type { JobFilter } from './queue-service.ts';
 
 export type JobViews = Pick<Views, 'locate' | 'entry' | 'byIdempotencyKey'>;

@@ -3,9 +3,9 @@ import { test } from 'node:test';
 import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
-import { Backlog } from '../core/backlog.ts';
-import { GroupState } from '../core/group-state.ts';
-import { noReplay } from '../core/records.ts';
+import { GroupState } from '../core/groups/group-state.ts';
+import { noReplay } from '../core/records/records.ts';
+import { Backlog } from '../core/waiting/backlog.ts';
 import { MessagePositions } from './message-positions.ts';
 import { RecentMessages } from './recent-messages.ts';
 

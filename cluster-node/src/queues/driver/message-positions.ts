@@ -1,13 +1,13 @@
-import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
-import type { MessageFilter } from '@grapevine/shared/contracts/message-filter.ts';
+import type { MessageFilter } from '@grapevine/shared/contracts/messages/message-filter.ts';
+import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import {
   asksForResult,
   deliveryOf,
   jobKeyOf,
   onlyGroupOf,
   repetitionOf,
-} from '@grapevine/shared/contracts/queue-headers.ts';
-import { nextRunMs, type Repetition } from '@grapevine/shared/contracts/repetition.ts';
+} from '@grapevine/shared/contracts/queues/queue-headers.ts';
+import { nextRunMs, type Repetition } from '@grapevine/shared/contracts/queues/repetition.ts';
 import { hlcMs, packHlc } from '@grapevine/shared/log/hlc.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import { segmentFirstHlc } from '../../replication/wire/segment.ts';
@@ -17,9 +17,9 @@ import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import { segmentAt } from '../../storage/store/stored-log.ts';
 import { isHidden } from '../../storage/views/duplicates.ts';
 import { compareMessages, type PostedMessage, type TopicPlace, walkBackward } from '../../storage/views/postings.ts';
-import { isSkippedBy } from '../core/job-filter.ts';
+import { isSkippedBy } from '../core/groups/job-filter.ts';
 import type { MessageReader, Position } from '../core/message.ts';
-import type { Place } from '../core/records.ts';
+import type { Place } from '../core/records/records.ts';
 import type { RecentMessages } from './recent-messages.ts';
 import { entriesBefore, startAfter, topicAmong, walkUnsettled } from './topic-walk.ts';
 

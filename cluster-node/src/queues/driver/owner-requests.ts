@@ -2,7 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { backoffMs } from '@grapevine/shared/resilience/backoff.ts';
 import type { Refusal } from '../core/events.ts';
-import { preferredOwner, slotOf } from '../core/slots.ts';
+import { preferredOwner, slotOf } from '../core/ownership/slots.ts';
 import type { QueueDriver, QueueNode, QueueRequest, QueueResponse } from './queue-driver.ts';
 
 interface OwnerRequestsParts {

@@ -9,8 +9,8 @@ import { until } from '@grapevine/test/fixtures/until.ts';
 import { record } from '../../replication/core/member.fixture.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
-import { encodeRecord } from '../core/record-bytes.ts';
-import { noReplay } from '../core/records.ts';
+import { encodeRecord } from '../core/records/record-bytes.ts';
+import { noReplay } from '../core/records/records.ts';
 import { QueueDriver } from './queue-driver.ts';
 import { RecentMessages } from './recent-messages.ts';
 

@@ -1,9 +1,9 @@
-import type { JobChangesResponse, JobStatus, ProgressRequest } from '@grapevine/shared/contracts/job-api.ts';
+import type { JobChangesResponse, JobStatus, ProgressRequest } from '@grapevine/shared/contracts/queues/job-api.ts';
 import type {
   Cancellation,
   CancellationsRequest,
   DeadLetterLease,
-} from '@grapevine/shared/contracts/job-control-api.ts';
+} from '@grapevine/shared/contracts/queues/job-control-api.ts';
 import type {
   ExtendResponse,
   GroupList,
@@ -14,8 +14,8 @@ import type {
   ReplayRequest,
   SettleRequest,
   SettleResponse,
-} from '@grapevine/shared/contracts/queue-api.ts';
-import type { GroupRules } from '../core/records.ts';
+} from '@grapevine/shared/contracts/queues/queue-api.ts';
+import type { GroupRules } from '../core/records/records.ts';
 import type { Vote, VoteQuestion } from './voters.ts';
 
 /** How a worker waits. */

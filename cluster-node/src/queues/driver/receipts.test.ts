@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { receiptSchema } from '@grapevine/shared/contracts/queue-api.ts';
+import { receiptSchema } from '@grapevine/shared/contracts/queues/queue-api.ts';
 import { parseReceipt, receiptText } from './receipts.ts';
 
 it('keeps what identifies a delivery, and the run of a repeated job', () => {

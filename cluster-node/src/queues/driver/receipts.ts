@@ -1,6 +1,6 @@
 import { limits } from '@grapevine/shared/contracts/limits.ts';
 import type { Receipt } from '../core/events.ts';
-import type { Token } from '../core/records.ts';
+import type { Token } from '../core/records/records.ts';
 
 const attemptLimit = limits.attempts + 1;
 

@@ -1,6 +1,6 @@
 import { EventEmitter, once } from 'node:events';
-import type { Cancellation } from '@grapevine/shared/contracts/job-control-api.ts';
 import { limits } from '@grapevine/shared/contracts/limits.ts';
+import type { Cancellation } from '@grapevine/shared/contracts/queues/job-control-api.ts';
 import { LRUCache } from 'lru-cache';
 
 /** Groups whose cancellations are kept. The workers of others notice theirs when they extend their leases. */

@@ -1,11 +1,11 @@
-import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
-import { toHex } from '@grapevine/shared/log/bytes.ts';
+import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { hashAt } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { CheckedSegment } from '../../storage/store/log-store.ts';
 import { decodedBytes } from '../../storage/views/decoded-bytes.ts';
 import { type CompleteEntry, isComplete } from '../../storage/views/stored-entry.ts';
-import { PlaceMap } from '../core/place-map.ts';
-import type { Place } from '../core/records.ts';
+import { PlaceMap } from '../core/collections/place-map.ts';
+import type { Place } from '../core/records/records.ts';
 
 /** Messages of one group. Workers that are this far behind gain little from memory. */
 const maxMessages = 1_024;

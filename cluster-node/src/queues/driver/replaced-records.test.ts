@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { queuesTopic } from '@grapevine/shared/log/internal-topics.ts';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
-import { createLogger } from '@grapevine/shared/telemetry/logging.ts';
+import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/origin-log.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { keepMs, RecordEraser } from '../../storage/retention/record-eraser.ts';
 import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
-import { encodeRecord } from '../core/record-bytes.ts';
+import { encodeRecord } from '../core/records/record-bytes.ts';
 import { replacedRecords } from './replaced-records.ts';
 import { readQueueRecords } from './stored-records.ts';
 

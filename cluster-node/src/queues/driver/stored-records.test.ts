@@ -4,7 +4,7 @@ import { queuesTopic } from '@grapevine/shared/log/internal-topics.ts';
 import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
-import { encodeRecord } from '../core/record-bytes.ts';
+import { encodeRecord } from '../core/records/record-bytes.ts';
 import { readQueueRecords } from './stored-records.ts';
 
 /** Two logs with 600 records each, and the same clock values. */

@@ -4,8 +4,8 @@ import type { Segment } from '../../replication/wire/segment.ts';
 import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import { entryIn, segmentFrom } from '../../storage/store/stored-log.ts';
 import { type TopicPlace, walkForward } from '../../storage/views/postings.ts';
-import { decodeRecord } from '../core/record-bytes.ts';
-import type { PlacedRecord } from '../core/records.ts';
+import { decodeRecord } from '../core/records/record-bytes.ts';
+import type { PlacedRecord } from '../core/records/records.ts';
 
 /** Entries that are read at once, in some milliseconds. A busy cluster has millions from its last hour. */
 const pageEntries = 500;

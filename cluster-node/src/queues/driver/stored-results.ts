@@ -1,5 +1,5 @@
-import { deadLetterHeaders, deadLetterTopic } from '@grapevine/shared/contracts/queue-headers.ts';
-import { toHex } from '@grapevine/shared/log/bytes.ts';
+import { deadLetterHeaders, deadLetterTopic } from '@grapevine/shared/contracts/queues/queue-headers.ts';
+import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { hlcToHex } from '@grapevine/shared/log/hlc.ts';
 import { resultsTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { EntryDraft } from '../../replication/core/entry-draft.ts';
@@ -8,9 +8,9 @@ import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import { gapAt, treeOf } from '../../storage/store/stored-log.ts';
 import { resultPlaces } from '../../storage/views/job-results.ts';
 import type { Views } from '../../storage/views/views.ts';
-import type { Ending, JobResult, ResultReader } from '../core/job-result.ts';
-import type { Place } from '../core/records.ts';
-import { decodeResult, encodeResult } from '../core/result-bytes.ts';
+import type { Ending, JobResult, ResultReader } from '../core/jobs/job-result.ts';
+import type { Place } from '../core/records/records.ts';
+import { decodeResult, encodeResult } from '../core/records/result-bytes.ts';
 import type { EntryReader } from './message-positions.ts';
 
 export interface StoredResultsParts {

@@ -1,4 +1,4 @@
-import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
+import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { segmentFirstHlc } from '../../replication/wire/segment.ts';
 import { unlessDamaged } from '../../storage/store/damage.ts';
 import { readHeads } from '../../storage/store/head-record.ts';
@@ -12,7 +12,7 @@ import {
   type TopicPlace,
   walkForward,
 } from '../../storage/views/postings.ts';
-import type { Place } from '../core/records.ts';
+import type { Place } from '../core/records/records.ts';
 
 /** After this many settled messages in a row, it is faster to look for the next one that is not settled. */
 const maxSettled = 512;

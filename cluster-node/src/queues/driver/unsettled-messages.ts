@@ -1,12 +1,12 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { MessageFilter } from '@grapevine/shared/contracts/message-filter.ts';
+import type { MessageFilter } from '@grapevine/shared/contracts/messages/message-filter.ts';
 import type { Segment } from '../../replication/wire/segment.ts';
 import { unlessDamaged } from '../../storage/store/damage.ts';
 import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import { entryIn, segmentFrom } from '../../storage/store/stored-log.ts';
 import type { PostedMessage, TopicPlace } from '../../storage/views/postings.ts';
-import type { GroupState } from '../core/group-state.ts';
-import { isSkippedBy } from '../core/job-filter.ts';
+import type { GroupState } from '../core/groups/group-state.ts';
+import { isSkippedBy } from '../core/groups/job-filter.ts';
 import { startAfter, walkUnsettled } from './topic-walk.ts';
 
 /** Messages to find before other work of the node continues: a few milliseconds. */

@@ -1,7 +1,7 @@
-import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
+import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { MemberDigest } from '../../replication/wire/messages.ts';
-import { majorityOf, type VoteRequest, type VoteResponse } from '../core/voter.ts';
+import { majorityOf, type VoteRequest, type VoteResponse } from '../core/ownership/voter.ts';
 import { type Doubts, VoterFitness } from './voter-fitness.ts';
 
 /** `leaving`: the node that asks, if it is about to stop. */

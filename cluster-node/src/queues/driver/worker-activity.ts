@@ -1,4 +1,4 @@
-import type { GroupActivity, WorkerReport } from '@grapevine/shared/contracts/queue-api.ts';
+import type { GroupActivity, WorkerReport } from '@grapevine/shared/contracts/queues/queue-api.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 
 /** Attempts that ended with success, and with a failure. */

@@ -1,6 +1,6 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import type { JobChangesResponse, JobStatus, ProgressRequest } from '@grapevine/shared/contracts/job-api.ts';
-import type { Message } from '@grapevine/shared/contracts/message.ts';
+import type { Message } from '@grapevine/shared/contracts/messages/message.ts';
+import type { JobChangesResponse, JobStatus, ProgressRequest } from '@grapevine/shared/contracts/queues/job-api.ts';
 import type {
   ExtendResponse,
   GroupList,
@@ -12,8 +12,13 @@ import type {
   ReplayRequest,
   SettleRequest,
   SettleResponse,
-} from '@grapevine/shared/contracts/queue-api.ts';
-import { asksForResult, deadLetterTopic, jobKeyOf, runHeader } from '@grapevine/shared/contracts/queue-headers.ts';
+} from '@grapevine/shared/contracts/queues/queue-api.ts';
+import {
+  asksForResult,
+  deadLetterTopic,
+  jobKeyOf,
+  runHeader,
+} from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import type { ClosedLogs } from '../../replication/closed-logs/closed-logs.ts';
@@ -21,9 +26,9 @@ import type { KeyValueReader } from '../../storage/store/key-value.ts';
 import { messageJson } from '../../storage/views/message-json.ts';
 import type { CompleteEntry } from '../../storage/views/stored-entry.ts';
 import type { Delivery, Outcome } from '../core/events.ts';
-import type { JobQuery, JobState } from '../core/job-states.ts';
-import { keyInGroup } from '../core/key-in-group.ts';
-import type { GroupRules } from '../core/records.ts';
+import { keyInGroup } from '../core/groups/key-in-group.ts';
+import type { JobQuery, JobState } from '../core/jobs/job-states.ts';
+import type { GroupRules } from '../core/records/records.ts';
 import { type AddedSetting, addedSettingIn, givenRules } from './given-rules.ts';
 import { isGone } from './gone-messages.ts';
 import { GroupReports } from './group-reports.ts';

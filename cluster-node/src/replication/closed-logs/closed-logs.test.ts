@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { decodeToken, encodeToken, joinTokens } from '@grapevine/shared/contracts/consistency-token.ts';
+import { decodeToken, encodeToken, joinTokens } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
 import { MemoryLogStore } from '../../storage/views/memory-log-store.fixture.ts';
 import { nodeTreeHash } from '../crypto/node-tree-hash.ts';

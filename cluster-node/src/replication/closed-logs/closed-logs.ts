@@ -1,4 +1,4 @@
-import { closingPrefix, type Vector } from '@grapevine/shared/contracts/consistency-token.ts';
+import { closingPrefix, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { closedLogsTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { LogPosition } from '../core/entry-draft.ts';
 import type { LocalEntry } from '../wire/archived-record.ts';

@@ -1,5 +1,5 @@
-import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/log/bytes.ts';
-import { DecodeError } from '@grapevine/shared/log/decode-error.ts';
+import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/encoding/bytes.ts';
+import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
 
 import { originLength } from '@grapevine/shared/log/head.ts';
 import { closedLogsTopic, recordMark } from '@grapevine/shared/log/internal-topics.ts';

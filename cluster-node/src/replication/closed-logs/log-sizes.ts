@@ -1,4 +1,4 @@
-import { covers, type Vector } from '@grapevine/shared/contracts/consistency-token.ts';
+import { covers, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import type { ClosedLogs, NewestClosing } from './closed-logs.ts';
 
 /**

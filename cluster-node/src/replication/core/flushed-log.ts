@@ -1,4 +1,4 @@
-import { isClosing } from '@grapevine/shared/contracts/consistency-token.ts';
+import { isClosing } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import { nodeLeaf } from '@grapevine/shared/log/node-root.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';

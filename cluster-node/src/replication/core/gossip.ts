@@ -1,5 +1,5 @@
-import { isClosing } from '@grapevine/shared/contracts/consistency-token.ts';
-import { equalBytes } from '@grapevine/shared/log/bytes.ts';
+import { isClosing } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { CheckedSegment } from '../../storage/store/log-store.ts';
 import { maxPayload, nudgeBytes, originSizeBytes, pushBytes } from '../wire/limits.ts';

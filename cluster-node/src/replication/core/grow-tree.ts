@@ -1,4 +1,4 @@
-import { equalBytes } from '@grapevine/shared/log/bytes.ts';
+import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import type { Frontier } from '@grapevine/shared/merkle/frontier.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { CheckedSegment, GrownTree, NodeRun } from '../../storage/store/log-store.ts';

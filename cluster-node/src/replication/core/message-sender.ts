@@ -1,4 +1,4 @@
-import { equalBytes } from '@grapevine/shared/log/bytes.ts';
+import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import { maxPayload } from '../wire/limits.ts';
 import type { Address, MemberDigest, NodeMessage, PullRequest } from '../wire/messages.ts';
 import { type VersionRange, versionFor } from '../wire/version.ts';

@@ -1,4 +1,4 @@
-import { DecodeError } from '@grapevine/shared/log/decode-error.ts';
+import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
 import type { Random } from '@grapevine/shared/ports/random.ts';
 import type { CheckedSegment } from '../../storage/store/log-store.ts';
 import { Reassembly } from '../wire/fragments.ts';

@@ -1,4 +1,4 @@
-import { toHex } from '@grapevine/shared/log/bytes.ts';
+import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { type Entry, estimatedBytes } from '@grapevine/shared/log/entry.ts';
 import type { HeadSigner } from '@grapevine/shared/log/head.ts';
 import { type HybridClock, hlcToHex } from '@grapevine/shared/log/hlc.ts';

@@ -1,6 +1,6 @@
 /** Signatures of origins by node:crypto, which is more than ten times faster than the implementation for browsers. */
 import { createPrivateKey, createPublicKey, generateKeyPairSync, type KeyObject, sign, verify } from 'node:crypto';
-import { equalBytes } from '@grapevine/shared/log/bytes.ts';
+import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import {
   type HeadSigner,
   type HeadVerifier,

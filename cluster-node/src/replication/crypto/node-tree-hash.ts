@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import { pooledBytes } from '@grapevine/shared/log/pooled-bytes.ts';
+import { pooledBytes } from '@grapevine/shared/encoding/pooled-bytes.ts';
 import { hashLength, treeHashWith } from '@grapevine/shared/merkle/tree-hash.ts';
 
 /** With the length given, Node does not have to check whether the algorithm needs one. */

@@ -1,4 +1,4 @@
-import { DecodeError } from '@grapevine/shared/log/decode-error.ts';
+import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
 import { decodeMessage, encodeMessage } from '../wire/codec.ts';
 import type { DatagramOpener, DatagramSealer, Refusal } from '../wire/datagram.ts';
 import { maxPayload } from '../wire/limits.ts';

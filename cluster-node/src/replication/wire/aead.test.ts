@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { fromHex, toHex } from '@grapevine/shared/log/bytes.ts';
+import { fromHex, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';
 import { aeadOpen, aeadSeal, tagBytes } from './aead.ts';
 

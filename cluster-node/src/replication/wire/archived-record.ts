@@ -2,8 +2,8 @@
  * Entries whose bodies this node has moved to the archive. Other nodes get the segment with its bodies, unless the
  * archive has lost them.
  */
-import { equalBytes } from '@grapevine/shared/log/bytes.ts';
-import { DecodeError } from '@grapevine/shared/log/decode-error.ts';
+import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
+import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
 import { decodeEntry, type Entry, entryLimits } from '@grapevine/shared/log/entry.ts';
 import { isInternalTopic } from '@grapevine/shared/log/internal-topics.ts';
 

@@ -1,5 +1,5 @@
 /** An unencrypted datagram, for `insecure: true` only: version u8 = 0 · sender 16 · message. Nothing in it is authenticated. */
-import { fromHex, toHex } from '@grapevine/shared/log/bytes.ts';
+import { fromHex, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import {
   cleartextVersion,
   type DatagramOpener,

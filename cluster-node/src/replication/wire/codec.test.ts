@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { DecodeError } from '@grapevine/shared/log/decode-error.ts';
+import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
 import { decodeMessage, encodeMessage } from './codec.ts';
 import {
   fragmentPieceBytes,

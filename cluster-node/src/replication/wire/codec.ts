@@ -1,5 +1,5 @@
-import { ByteReader, ByteWriter } from '@grapevine/shared/log/bytes.ts';
-import { DecodeError } from '@grapevine/shared/log/decode-error.ts';
+import { ByteReader, ByteWriter } from '@grapevine/shared/encoding/bytes.ts';
+import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
 import {
   readMembers,
   readOrigin,

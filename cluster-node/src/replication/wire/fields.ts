@@ -2,8 +2,8 @@
  * The fields of messages. All numbers are big-endian. Every rule is checked when writing and when reading, and the keys of
  * sorted collections are unique. So each message has exactly one encoding, and everything that can be written can be read.
  */
-import { type ByteReader, type ByteWriter, toHex } from '@grapevine/shared/log/bytes.ts';
-import { DecodeError } from '@grapevine/shared/log/decode-error.ts';
+import { type ByteReader, type ByteWriter, toHex } from '@grapevine/shared/encoding/bytes.ts';
+import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
 import { fragmentLength } from './fragments.ts';
 import * as limits from './limits.ts';
 import type {

@@ -3,7 +3,7 @@
  * has signed, so a gap needs no new signature, and can be verified without the rest of its log.
  */
 
-import { equalBytes } from '@grapevine/shared/log/bytes.ts';
+import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import { Frontier } from '@grapevine/shared/merkle/frontier.ts';
 import { peaks, subtreesBetween } from '@grapevine/shared/merkle/geometry.ts';

@@ -1,5 +1,5 @@
 import { createHash, scrypt } from 'node:crypto';
-import { toHex } from '@grapevine/shared/log/bytes.ts';
+import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 
 /** A key that all nodes of a cluster share. */
 export interface ClusterKey {

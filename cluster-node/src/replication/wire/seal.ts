@@ -11,7 +11,7 @@
  * with the same key, and every bit of the header is authenticated.
  */
 import { hkdfSync } from 'node:crypto';
-import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/log/bytes.ts';
+import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { aeadOpen, aeadSeal, nonceBytes } from './aead.ts';
 import {
   cleartextVersion,

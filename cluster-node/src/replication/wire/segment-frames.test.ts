@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { DecodeError } from '@grapevine/shared/log/decode-error.ts';
+import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
 import fc from '@grapevine/test/fixtures/fast-check.ts';
 import { maxSegmentBytes } from './limits.ts';
 import { minSegmentBytes } from './segment.ts';

@@ -6,8 +6,8 @@
  * frame  = length u32 · segment      see segment.ts
  * ```
  */
-import { ByteReader, ByteWriter } from '@grapevine/shared/log/bytes.ts';
-import { DecodeError } from '@grapevine/shared/log/decode-error.ts';
+import { ByteReader, ByteWriter } from '@grapevine/shared/encoding/bytes.ts';
+import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
 import { maxSegmentBytes } from './limits.ts';
 import { minSegmentBytes } from './segment.ts';
 

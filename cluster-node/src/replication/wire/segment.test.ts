@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { DecodeError } from '@grapevine/shared/log/decode-error.ts';
+import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
 import { type Entry, encodeEntry, maxEntryBytes } from '@grapevine/shared/log/entry.ts';
 import fc from '@grapevine/test/fixtures/fast-check.ts';
 import {

@@ -16,11 +16,11 @@
  * segment have consecutive clock values that end at `head.hlc`, so a segment spans at most 256 ticks. Reads of the topic
  * index rely on that.
  */
-import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/log/bytes.ts';
-import { DecodeError } from '@grapevine/shared/log/decode-error.ts';
+import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/encoding/bytes.ts';
+import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
+import { pooledBytes } from '@grapevine/shared/encoding/pooled-bytes.ts';
 import { decodeEntry, type Entry, maxEntryBytes, writeEntry } from '@grapevine/shared/log/entry.ts';
 import { originLength, type SignedHead } from '@grapevine/shared/log/head.ts';
-import { pooledBytes } from '@grapevine/shared/log/pooled-bytes.ts';
 import { type NodeId, peaks, subtreesBetween } from '@grapevine/shared/merkle/geometry.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import { type ArchivedRecord, archivedEntry, type LocalEntry, requireArchivable } from './archived-record.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
-import { createLogger } from '@grapevine/shared/telemetry/logging.ts';
+import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
 import { nodeTreeHash as hash } from '../../replication/crypto/node-tree-hash.ts';
 import { noteRemains } from '../retention/remains.ts';

@@ -4,7 +4,7 @@
  * own, which limits the size of the others. An object is named after the log, its first entry, and the root that the origin has signed at
  * its end. So all nodes give one name to the same content, also when they do not have all bodies.
  */
-import { toHex } from '@grapevine/shared/log/bytes.ts';
+import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { entryLength, isGap, maxSharedRecordBytes, type Segment } from '../../replication/wire/segment.ts';
 import { unlessDamaged } from '../store/damage.ts';
 import { sizeOf } from '../store/head-record.ts';

@@ -3,7 +3,7 @@
  * what they wrote is never replaced: it may have bodies that NATS lacks, and lack erased ones that NATS has.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import type { MoveReport } from '@grapevine/shared/contracts/archive-move.ts';
+import type { MoveReport } from '@grapevine/shared/contracts/cluster/archive-move.ts';
 import { archiveFailure, isArchiveFailure } from './archive-failure.ts';
 import type { NatsArchive } from './nats-archive.ts';
 import { decodeObject } from './objects.ts';

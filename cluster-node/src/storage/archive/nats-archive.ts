@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { definedOnly } from '@grapevine/shared/cluster-client/defined-only.ts';
 import type { ArchiveConfig } from '@grapevine/shared/config/schema.ts';
+import { definedOnly } from '@grapevine/shared/contracts/input/defined-only.ts';
 import { JetStreamApiCodes, JetStreamApiError, jetstream, jetstreamManager } from '@nats-io/jetstream';
 import { Objm, StorageType } from '@nats-io/obj';
 import {

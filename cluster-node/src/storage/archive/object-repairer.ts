@@ -1,4 +1,4 @@
-import { DecodeError } from '@grapevine/shared/log/decode-error.ts';
+import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { Logger } from 'pino';
 import type { CopySource } from '../../integrity/damage/repairer.ts';

@@ -1,6 +1,6 @@
 /** Reads and changes the objects of the archive, each of which contains segments of one log. */
-import { ByteReader, equalBytes } from '@grapevine/shared/log/bytes.ts';
-import { DecodeError } from '@grapevine/shared/log/decode-error.ts';
+import { ByteReader, equalBytes } from '@grapevine/shared/encoding/bytes.ts';
+import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import { decodeSegment, encodeSegment, type Segment, type SegmentRecord } from '../../replication/wire/segment.ts';
 import { encodeFrames } from '../../replication/wire/segment-frames.ts';

@@ -1,6 +1,6 @@
 /** Cleans up after interrupted writes. Release 0.2.0 could lose the content of an object that way; the previous version is then an orphan. */
 
-import { equalBytes } from '@grapevine/shared/log/bytes.ts';
+import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { KeyValueReader } from '../store/key-value.ts';

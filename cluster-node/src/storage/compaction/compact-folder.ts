@@ -1,7 +1,7 @@
 import { existsSync, lstatSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as eventLoopRound } from 'node:timers/promises';
-import type { CompactionProgress, CompactionResult } from '@grapevine/shared/contracts/compaction.ts';
+import type { CompactionProgress, CompactionResult } from '@grapevine/shared/contracts/cluster/compaction.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { lockFile, lockFolder } from '../data-folder/folder-lock.ts';
 import { databaseFolder } from '../open-node-store.ts';

@@ -2,7 +2,7 @@
  * Copies an LMDB file record by record, without decoding any. Records are appended in the order of their keys, so pages
  * are filled and never split. Nothing of a deleted value reaches the copy, and no value leaves bytes in another page.
  */
-import type { CompactionProgress } from '@grapevine/shared/contracts/compaction.ts';
+import type { CompactionProgress } from '@grapevine/shared/contracts/cluster/compaction.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { type Database, open, type RootDatabase } from 'lmdb';
 import { z } from 'zod';

@@ -10,9 +10,9 @@ import {
   writeSync,
 } from 'node:fs';
 import { join } from 'node:path';
+import { fromHex, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { makeFolder } from '@grapevine/shared/files/make-folder.ts';
-import { fromHex, toHex } from '@grapevine/shared/log/bytes.ts';
 import type { HeadSigner } from '@grapevine/shared/log/head.ts';
 import { generateOriginKey, signerFromKey } from '../../replication/crypto/ed25519.ts';
 import { unusable } from '../store/disk-trouble.ts';

@@ -9,7 +9,7 @@
  *
  * The code that erases has no clock. It queues a block with the time 0, which the pruner replaces.
  */
-import { ByteReader, toHex } from '@grapevine/shared/log/bytes.ts';
+import { ByteReader, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
 import { blockStart } from '../archive/blocks.ts';
 import type { Batch } from '../store/batch.ts';

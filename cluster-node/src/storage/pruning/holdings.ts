@@ -1,4 +1,4 @@
-import type { Holdings } from '@grapevine/shared/contracts/pruning-api.ts';
+import type { Holdings } from '@grapevine/shared/contracts/cluster/pruning-api.ts';
 import { isGap, type Segment, segmentFirstSeq } from '../../replication/wire/segment.ts';
 import type { KeyValueReader } from '../store/key-value.ts';
 import { decodeStoredSegment, segmentBytesFrom } from '../store/stored-log.ts';

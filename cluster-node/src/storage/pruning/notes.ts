@@ -9,7 +9,7 @@
  * "pruning dead"                                        see dead-records.ts
  * ```
  */
-import { ByteReader, ByteWriter } from '@grapevine/shared/log/bytes.ts';
+import { ByteReader, ByteWriter } from '@grapevine/shared/encoding/bytes.ts';
 import type { KeyRange } from '../store/key-value.ts';
 import { afterPrefix, metaKey } from '../store/keys.ts';
 

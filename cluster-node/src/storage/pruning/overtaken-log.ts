@@ -3,8 +3,9 @@
  * no longer have the hashes with which it could continue. So this node prunes its own last entries, and can then accept
  * their gap.
  */
+
+import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { equalBytes } from '@grapevine/shared/log/bytes.ts';
 import { rootAt } from '@grapevine/shared/merkle/tree-reader.ts';
 import type { LogChecks } from '../../integrity/damage/read-segment.ts';
 import { requireSegment } from '../../integrity/forks/cut-log.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { toHex } from '@grapevine/shared/log/bytes.ts';
+import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { hashAt } from '@grapevine/shared/merkle/tree-hash.ts';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
 import { SeededRandom } from '@grapevine/shared/ports/random.ts';

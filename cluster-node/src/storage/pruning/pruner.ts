@@ -1,4 +1,4 @@
-import { toHex } from '@grapevine/shared/log/bytes.ts';
+import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { LogChecks } from '../../integrity/damage/read-segment.ts';

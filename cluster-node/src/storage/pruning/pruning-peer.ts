@@ -1,4 +1,4 @@
-import type { Holdings, PruningState } from '@grapevine/shared/contracts/pruning-api.ts';
+import type { Holdings, PruningState } from '@grapevine/shared/contracts/cluster/pruning-api.ts';
 
 /** Another member, as pruning uses it. Its methods reject with a `GrapevineError` if it cannot be reached. */
 export interface PruningPeer {

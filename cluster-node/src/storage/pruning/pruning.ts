@@ -1,7 +1,7 @@
-import { encodeToken, type Vector } from '@grapevine/shared/contracts/consistency-token.ts';
-import type { PruningReport } from '@grapevine/shared/contracts/node-space.ts';
-import type { Holdings, PruningState } from '@grapevine/shared/contracts/pruning-api.ts';
-import { toHex } from '@grapevine/shared/log/bytes.ts';
+import type { PruningReport } from '@grapevine/shared/contracts/cluster/node-space.ts';
+import type { Holdings, PruningState } from '@grapevine/shared/contracts/cluster/pruning-api.ts';
+import { encodeToken, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import { listForks } from '../../integrity/forks/fork-log.ts';
 import type { Replica } from '../../replication/core/replica.ts';

@@ -1,4 +1,4 @@
-import type { Holdings } from '@grapevine/shared/contracts/pruning-api.ts';
+import type { Holdings } from '@grapevine/shared/contracts/cluster/pruning-api.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import { isInternalTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { Batch } from '../store/batch.ts';

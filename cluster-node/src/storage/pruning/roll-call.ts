@@ -1,4 +1,4 @@
-import { covers, decodeToken, type Vector } from '@grapevine/shared/contracts/consistency-token.ts';
+import { covers, decodeToken, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
 import type { Views } from '../views/views.ts';
 import type { PruningPeer } from './pruning-peer.ts';

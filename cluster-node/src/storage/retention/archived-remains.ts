@@ -7,7 +7,7 @@
  * "archive expired " · origin 16 · start u48  →  looks u8 · isQuiet u8: a block in which messages were erased
  * ```
  */
-import { toHex } from '@grapevine/shared/log/bytes.ts';
+import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
 import type { Segment } from '../../replication/wire/segment.ts';
 import { blockEntries, blockStart, isLarge } from '../archive/blocks.ts';

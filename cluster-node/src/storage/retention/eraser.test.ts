@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { TopicAccess } from '@grapevine/shared/identity/topic-access.ts';
-import { toHex } from '@grapevine/shared/log/bytes.ts';
 import { erasuresTopic } from '@grapevine/shared/log/internal-topics.ts';
 import { ManualClock } from '@grapevine/shared/ports/clock.ts';
-import { createLogger } from '@grapevine/shared/telemetry/logging.ts';
+import { createLogger } from '@grapevine/shared/process/logging.ts';
 import { OriginLog, startHlc } from '@grapevine/test/fixtures/origin-log.ts';
 import { nodeTreeHash } from '../../replication/crypto/node-tree-hash.ts';
 import { seqKey } from '../store/keys.ts';

@@ -5,7 +5,7 @@
  * meta  "loose " · isDue u8 · origin 16 · first seq u48 → bytes u48
  * ```
  */
-import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/log/bytes.ts';
+import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
 import type { Gap } from '../../replication/wire/segment.ts';
 import type { Batch } from '../store/batch.ts';

@@ -11,7 +11,7 @@
  * A cut stays after its messages are gone. Messages before it that arrive late are erased too. Otherwise the remaining
  * messages of a topic would depend on the order of arrival. With pruning, `oldCuts` deletes it when none can arrive.
  */
-import { ByteReader, ByteWriter, equalBytes, fromHex, toHex } from '@grapevine/shared/log/bytes.ts';
+import { ByteReader, ByteWriter, equalBytes, fromHex, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
 import type { Batch } from '../store/batch.ts';
 import { readStored, unlessDamaged } from '../store/damage.ts';

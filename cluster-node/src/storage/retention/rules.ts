@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 import type { RetentionRule } from '@grapevine/shared/config/schema.ts';
-import { matchesTopic } from '@grapevine/shared/contracts/topic-pattern.ts';
+import { matchesTopic } from '@grapevine/shared/contracts/messages/topic-pattern.ts';
 import { isInternalTopic } from '@grapevine/shared/log/internal-topics.ts';
 
 /**

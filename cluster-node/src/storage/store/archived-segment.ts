@@ -10,8 +10,8 @@
  * The hashes do not cover what is stored of an archived entry, hence the checksum.
  */
 import { crc32 } from 'node:zlib';
-import { ByteReader, ByteWriter } from '@grapevine/shared/log/bytes.ts';
-import { DecodeError } from '@grapevine/shared/log/decode-error.ts';
+import { ByteReader, ByteWriter } from '@grapevine/shared/encoding/bytes.ts';
+import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
 import { decodeSegment, encodeSegment, type Segment, type SegmentRecord } from '../../replication/wire/segment.ts';
 
 const version = 2;

@@ -1,4 +1,4 @@
-import { compareBytes } from '@grapevine/shared/log/bytes.ts';
+import { compareBytes } from '@grapevine/shared/encoding/bytes.ts';
 import { ChangeMap } from './change-map.ts';
 import type { Change, KeyRange, KeyValue, KeyValueReader, Table } from './key-value.ts';
 

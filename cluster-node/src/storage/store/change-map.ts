@@ -1,5 +1,5 @@
 import { randomInt } from 'node:crypto';
-import { compareBytes, equalBytes } from '@grapevine/shared/log/bytes.ts';
+import { compareBytes, equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import type { Change } from './key-value.ts';
 
 /** Clients choose parts of keys, so they must not know which ones collide. Neither results nor their order depend on it. */

@@ -6,8 +6,8 @@
  *        | table u8 + 128 · key u16 length + bytes                        deleted
  * ```
  */
-import { ByteReader } from '@grapevine/shared/log/bytes.ts';
-import { DecodeError } from '@grapevine/shared/log/decode-error.ts';
+import { ByteReader } from '@grapevine/shared/encoding/bytes.ts';
+import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
 import { type Change, tables } from './key-value.ts';
 
 const deletedFlag = 128;

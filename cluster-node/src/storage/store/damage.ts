@@ -1,5 +1,5 @@
+import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { DecodeError } from '@grapevine/shared/log/decode-error.ts';
 
 /** A damaged place in a log. */
 export interface DamagedPlace {

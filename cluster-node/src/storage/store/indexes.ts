@@ -1,5 +1,5 @@
-import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
-import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/log/bytes.ts';
+import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { sha256 } from '../../replication/crypto/node-tree-hash.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import type { Batch } from './batch.ts';

@@ -15,7 +15,7 @@
  * the journal is opened. So records from before are invalid, and nobody can publish a message that looks like a record.
  */
 import { crc32 } from 'node:zlib';
-import { equalBytes } from '@grapevine/shared/log/bytes.ts';
+import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 
 export interface JournalRecord {
   readonly sequence: number;

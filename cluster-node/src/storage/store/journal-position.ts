@@ -3,7 +3,7 @@
  * writes only the first record, so that the two differ if it has used the data.
  */
 import { randomBytes } from 'node:crypto';
-import { ByteReader, ByteWriter, equalBytes } from '@grapevine/shared/log/bytes.ts';
+import { ByteReader, ByteWriter, equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import { readStored } from './damage.ts';
 import { idBytes, saltBytes } from './journal-format.ts';
 import type { Change, KeyValueReader } from './key-value.ts';

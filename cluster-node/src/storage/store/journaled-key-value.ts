@@ -1,5 +1,5 @@
+import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import type { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { equalBytes } from '@grapevine/shared/log/bytes.ts';
 import { Batch } from './batch.ts';
 import { changesLength, decodeChanges, encodeChanges } from './changes.ts';
 import { damaged, readStored } from './damage.ts';

@@ -22,7 +22,7 @@
  * retention                                          → see retention/progress.ts
  * ```
  */
-import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/log/bytes.ts';
+import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import type { KeyRange } from './key-value.ts';
 
 /** Greater than every key: no key starts with so many 0xff bytes. */

@@ -1,4 +1,4 @@
-import { compareBytes } from '@grapevine/shared/log/bytes.ts';
+import { compareBytes } from '@grapevine/shared/encoding/bytes.ts';
 import type { Change, Database, KeyRange, KeyValue, Table } from './key-value.ts';
 
 interface Pending {

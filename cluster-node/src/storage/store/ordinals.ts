@@ -1,5 +1,5 @@
+import { ByteReader, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { ByteReader, toHex } from '@grapevine/shared/log/bytes.ts';
 import type { Batch } from './batch.ts';
 import type { KeyValueReader } from './key-value.ts';
 import { everything, ordinalKey, originKey } from './keys.ts';

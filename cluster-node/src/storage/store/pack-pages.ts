@@ -13,7 +13,7 @@
  *   look. So the values are replaced by zeros while they move, and get their bytes back at the end.
  */
 
-import { compareBytes, toHex } from '@grapevine/shared/log/bytes.ts';
+import { compareBytes, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import type { Change, KeyRange, Table } from './key-value.ts';
 import { firstKey, lastKey } from './keys.ts';
 

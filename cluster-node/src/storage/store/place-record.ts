@@ -2,7 +2,7 @@
  * A record of an index from hashes to places in the logs: the first 8 bytes of a hash, the origin's ordinal u16, seq u48.
  * Records are ordered by their bytes. A prefix can match several places, so the caller must check each of them.
  */
-import { ByteReader } from '@grapevine/shared/log/bytes.ts';
+import { ByteReader } from '@grapevine/shared/encoding/bytes.ts';
 
 export interface Place {
   /** Number of the origin on this node, see the table `origins`. */

@@ -8,7 +8,7 @@
  * value  endSeq u48 · foundMs u48 · repairedMs u48 (0: not yet) · reason u16 length + UTF-8 · the damaged bytes
  * ```
  */
-import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/log/bytes.ts';
+import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
 import type { Batch } from './batch.ts';
 import { readStored } from './damage.ts';

@@ -1,5 +1,5 @@
 /** The runs of an index. Stored in `meta` as `nextId u32 · (id u32 · level u8 · into u32 · first u32 · end u32) × runs`. */
-import { ByteReader, ByteWriter, equalBytes } from '@grapevine/shared/log/bytes.ts';
+import { ByteReader, ByteWriter, equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import type { Batch } from './batch.ts';
 import { readStored } from './damage.ts';
 import type { KeyValueReader } from './key-value.ts';

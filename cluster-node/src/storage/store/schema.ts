@@ -1,5 +1,5 @@
+import { ByteReader, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { ByteReader, toHex } from '@grapevine/shared/log/bytes.ts';
 import { damaged, readStored } from './damage.ts';
 import { readHeads } from './head-record.ts';
 import type { Change, KeyValueReader, KeyValueStore } from './key-value.ts';

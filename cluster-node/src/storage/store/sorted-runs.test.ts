@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
 import { describe, test } from 'node:test';
-import { toHex } from '@grapevine/shared/log/bytes.ts';
+import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { Batch } from './batch.ts';
 import { everything } from './keys.ts';
 import { MemoryKeyValue } from './memory-key-value.fixture.ts';

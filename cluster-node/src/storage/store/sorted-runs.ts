@@ -11,7 +11,7 @@
  * - S2: all input records up to the output's last record are in the output too, unless a full merge left them out.
  */
 
-import { equalBytes } from '@grapevine/shared/log/bytes.ts';
+import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import { wordsOf } from '@grapevine/shared/merkle/words.ts';
 import type { Batch } from './batch.ts';
 import type { KeyValueReader } from './key-value.ts';

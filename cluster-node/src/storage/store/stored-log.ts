@@ -1,7 +1,7 @@
 /** Reads the log of one origin, from flushed data or from a batch. */
 
+import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { GrapevineError } from '@grapevine/shared/errors/grapevine-error.ts';
-import { toHex } from '@grapevine/shared/log/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
 import { half, type NodeId } from '@grapevine/shared/merkle/geometry.ts';
 import { hashIn, locate, TileReader, tileWidth } from '@grapevine/shared/merkle/tiles.ts';

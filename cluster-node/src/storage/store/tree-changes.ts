@@ -1,5 +1,5 @@
 /** Changes to a stored tree other than appending leaves. */
-import { equalBytes } from '@grapevine/shared/log/bytes.ts';
+import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import { leavesOfTile, locate, tileWidth, withHash, withoutNodesBetween } from '@grapevine/shared/merkle/tiles.ts';
 import { hashAt, hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { Gap } from '../../replication/wire/segment.ts';

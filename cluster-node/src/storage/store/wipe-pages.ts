@@ -10,7 +10,7 @@
  * until none is left. Deleting the fillers makes the pages available again. All of this happens in ordinary transactions, so
  * a crash at any moment loses nothing.
  */
-import { ByteWriter, toHex } from '@grapevine/shared/log/bytes.ts';
+import { ByteWriter, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import type { Change, KeyRange, Place, Table } from './key-value.ts';
 import { afterPrefix, firstKey, lastKey, metaKey, successor } from './keys.ts';
 

@@ -1,4 +1,4 @@
-import type { DiskUsage } from '@grapevine/shared/contracts/node-space.ts';
+import type { DiskUsage } from '@grapevine/shared/contracts/cluster/node-space.ts';
 import type { Clock } from '@grapevine/shared/ports/clock.ts';
 import type { Table } from '../store/key-value.ts';
 import type { DatabaseSizes } from '../store/lmdb-key-value.ts';

@@ -2,8 +2,8 @@
  * A repeated message ends when a newer one has its key. Erasing that one would remove the only evidence, so a record takes its place. These
  * records are in the topic of the erasures, where release 0.2.0 skips them as an unknown version.
  */
-import { groupHeader, repetitionOf } from '@grapevine/shared/contracts/queue-headers.ts';
-import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/log/bytes.ts';
+import { groupHeader, repetitionOf } from '@grapevine/shared/contracts/queues/queue-headers.ts';
+import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { erasuresTopic, recordMark } from '@grapevine/shared/log/internal-topics.ts';
 import { hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { EntryDraft } from '../../replication/core/entry-draft.ts';

@@ -1,4 +1,4 @@
-import { toHex } from '@grapevine/shared/log/bytes.ts';
+import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { hashAt, type TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import { noteRemains } from '../retention/remains.ts';

@@ -1,4 +1,4 @@
-import { equalBytes } from '@grapevine/shared/log/bytes.ts';
+import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import type { Batch } from '../store/batch.ts';
 import { unlessDamaged } from '../store/damage.ts';

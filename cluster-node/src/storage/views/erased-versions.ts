@@ -2,7 +2,7 @@
  * A message can be erased with its earlier versions, and some of them may be on other nodes only. So a record describes
  * them. These records are in the topic of the erasures, where earlier releases skip the kinds that they do not know.
  */
-import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/log/bytes.ts';
+import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
 import { erasuresTopic, recordMark } from '@grapevine/shared/log/internal-topics.ts';
 import type { EntryDraft } from '../../replication/core/entry-draft.ts';

@@ -1,6 +1,6 @@
 /** Erases message bodies. Their hashes stay, and the views are updated to match the remaining messages. */
 
-import { equalBytes, toHex } from '@grapevine/shared/log/bytes.ts';
+import { equalBytes, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
 import { isInternalTopic, resultsTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';

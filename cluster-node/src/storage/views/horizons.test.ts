@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { PassThrough } from 'node:stream';
 import { test } from 'node:test';
-import { states } from '@grapevine/shared/cluster-client/feeds/feed-kinds.ts';
-import { eventsIn } from '@grapevine/shared/cluster-client/message-stream.ts';
-import { encodeToken } from '@grapevine/shared/contracts/consistency-token.ts';
-import { historyKinds } from '@grapevine/shared/contracts/expired-history.ts';
+import { states } from '@grapevine/shared/bff/cluster-client/feeds/feed-kinds.ts';
+import { eventsIn } from '@grapevine/shared/bff/cluster-client/streams/message-stream.ts';
+import { encodeToken } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import { historyKinds } from '@grapevine/shared/contracts/positions/expired-history.ts';
+import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { TopicAccess } from '@grapevine/shared/identity/topic-access.ts';
-import { toHex } from '@grapevine/shared/log/bytes.ts';
 import { OriginLog } from '@grapevine/test/fixtures/origin-log.ts';
 import { StreamHub } from '../../api/streams/stream-hub.ts';
 import { cutLog } from '../../integrity/forks/cut-log.ts';

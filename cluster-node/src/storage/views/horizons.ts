@@ -10,9 +10,9 @@
  * usually decides their retention too. A log has at most 256 records.
  */
 import { crc32 } from 'node:zlib';
-import { type HistoryKind, historyKinds } from '@grapevine/shared/contracts/expired-history.ts';
+import { type HistoryKind, historyKinds } from '@grapevine/shared/contracts/positions/expired-history.ts';
+import { fromHex } from '@grapevine/shared/encoding/bytes.ts';
 import type { TopicAccess } from '@grapevine/shared/identity/topic-access.ts';
-import { fromHex } from '@grapevine/shared/log/bytes.ts';
 import { isInternalTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import type { Segment } from '../../replication/wire/segment.ts';

@@ -1,4 +1,4 @@
-import { equalBytes, fromHex } from '@grapevine/shared/log/bytes.ts';
+import { equalBytes, fromHex } from '@grapevine/shared/encoding/bytes.ts';
 import { originAt } from '../store/head-record.ts';
 import type { Indexes } from '../store/indexes.ts';
 import type { KeyValueReader } from '../store/key-value.ts';

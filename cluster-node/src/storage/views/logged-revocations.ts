@@ -3,7 +3,7 @@ import {
   isObsolete,
   type RecordedRevocation,
   type RevocationPosition,
-} from '@grapevine/shared/contracts/revocation.ts';
+} from '@grapevine/shared/contracts/edge/revocation.ts';
 import { hlcMs, hlcToHex, maxAheadMs } from '@grapevine/shared/log/hlc.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import type { CheckedSegment } from '../store/log-store.ts';

@@ -1,4 +1,4 @@
-import { passesFilter } from '@grapevine/shared/contracts/message-filter.ts';
+import { passesFilter } from '@grapevine/shared/contracts/messages/message-filter.ts';
 import { packHlc } from '@grapevine/shared/log/hlc.ts';
 import { compareMessages, type PostedMessage, type TopicPlace } from './postings.ts';
 import type { ReadProgress } from './read-progress.ts';

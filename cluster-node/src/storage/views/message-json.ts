@@ -1,4 +1,4 @@
-import type { EveryField, Message } from '@grapevine/shared/contracts/message.ts';
+import type { EveryField, Message } from '@grapevine/shared/contracts/messages/message.ts';
 import { hlcToHex } from '@grapevine/shared/log/hlc.ts';
 import type { CompleteEntry } from './stored-entry.ts';
 

@@ -6,8 +6,8 @@
  * Postings are ordered by the start of their segments, messages by their own clock values. A segment spans at most 256
  * ticks, so the two orders differ only within such a window. Reading in topic order merges the postings in the window.
  */
-import { ByteReader } from '@grapevine/shared/log/bytes.ts';
-import { pooledBytes } from '@grapevine/shared/log/pooled-bytes.ts';
+import { ByteReader } from '@grapevine/shared/encoding/bytes.ts';
+import { pooledBytes } from '@grapevine/shared/encoding/pooled-bytes.ts';
 import { maxSegmentRecords } from '../../replication/wire/segment.ts';
 import { readStored } from '../store/damage.ts';
 import type { KeyRange, KeyValueReader } from '../store/key-value.ts';

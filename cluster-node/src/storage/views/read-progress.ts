@@ -1,4 +1,4 @@
-import { logKey, type Watermarks } from '@grapevine/shared/contracts/watermarks.ts';
+import { logKey, type Watermarks } from '@grapevine/shared/contracts/positions/watermarks.ts';
 import { compareMessages, type TopicPlace } from './postings.ts';
 
 /** The clock value of the newest stored entry of each origin. */

@@ -1,6 +1,6 @@
-import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
-import type { MessageCount } from '@grapevine/shared/contracts/message-count.ts';
+import type { MessageCount } from '@grapevine/shared/contracts/messages/message-count.ts';
 import type { Topic } from '@grapevine/shared/contracts/node-api.ts';
+import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import type { TopicAccess, TopicRange } from '@grapevine/shared/identity/topic-access.ts';
 import type { ReadProgress } from './read-progress.ts';
 import type { StoredEntry } from './stored-entry.ts';

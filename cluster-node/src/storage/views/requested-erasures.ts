@@ -1,6 +1,6 @@
+import { erasedIn, erasureVersion } from '@grapevine/shared/contracts/cluster/erasure-record.ts';
 import type { ErasedMessage } from '@grapevine/shared/contracts/node-api.ts';
-import { ByteWriter, toHex } from '@grapevine/shared/log/bytes.ts';
-import { erasedIn, erasureVersion } from '@grapevine/shared/log/erasure-record.ts';
+import { ByteWriter, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { erasuresTopic, recordMark, resultsTopic } from '@grapevine/shared/log/internal-topics.ts';
 import { hashAt, hashLength } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { EntryDraft } from '../../replication/core/entry-draft.ts';

@@ -1,4 +1,4 @@
-import { type Revocation, revocationSchema } from '@grapevine/shared/contracts/revocation.ts';
+import { type Revocation, revocationSchema } from '@grapevine/shared/contracts/edge/revocation.ts';
 import { revocationsTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { EntryDraft } from '../../replication/core/entry-draft.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';

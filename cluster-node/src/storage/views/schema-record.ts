@@ -1,4 +1,4 @@
-import { topicPatternSchema } from '@grapevine/shared/contracts/topic-pattern.ts';
+import { topicPatternSchema } from '@grapevine/shared/contracts/messages/topic-pattern.ts';
 import { schemasTopic } from '@grapevine/shared/log/internal-topics.ts';
 import { z } from 'zod';
 import type { EntryDraft } from '../../replication/core/entry-draft.ts';

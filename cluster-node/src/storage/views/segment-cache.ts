@@ -1,4 +1,4 @@
-import { equalBytes, toHex } from '@grapevine/shared/log/bytes.ts';
+import { equalBytes, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { originLength } from '@grapevine/shared/log/head.ts';
 import { hashAt, hashLength, type TreeHash } from '@grapevine/shared/merkle/tree-hash.ts';
 import { leafOf, type Segment } from '../../replication/wire/segment.ts';

@@ -1,5 +1,5 @@
 /** Checks the views of one segment and repairs them. */
-import { equalBytes } from '@grapevine/shared/log/bytes.ts';
+import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import { hashAt } from '@grapevine/shared/merkle/tree-hash.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import { entryLength } from '../../replication/wire/segment.ts';

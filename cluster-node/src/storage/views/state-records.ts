@@ -13,8 +13,8 @@
  * operators return to it after a crash. Names in `meta` start with letters, so the records do not mix with others.
  */
 import { hash } from 'node:crypto';
-import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/log/bytes.ts';
-import { DecodeError } from '@grapevine/shared/log/decode-error.ts';
+import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/encoding/bytes.ts';
+import { DecodeError } from '@grapevine/shared/encoding/decode-error.ts';
 import type { Entry } from '@grapevine/shared/log/entry.ts';
 import { readStored } from '../store/damage.ts';
 import type { KeyRange } from '../store/key-value.ts';

@@ -1,6 +1,6 @@
-import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
-import { maxWatermarks } from '@grapevine/shared/contracts/watermarks.ts';
-import { toHex } from '@grapevine/shared/log/bytes.ts';
+import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import { maxWatermarks } from '@grapevine/shared/contracts/positions/watermarks.ts';
+import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import type { SignedHead } from '@grapevine/shared/log/head.ts';
 import type { ClosedLogs, NewestClosing } from '../../replication/closed-logs/closed-logs.ts';
 import { LogSizes } from '../../replication/closed-logs/log-sizes.ts';

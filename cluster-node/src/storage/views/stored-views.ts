@@ -1,9 +1,9 @@
-import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
-import type { TopicPosition } from '@grapevine/shared/contracts/cursor.ts';
-import type { MessageCount } from '@grapevine/shared/contracts/message-count.ts';
+import type { MessageCount } from '@grapevine/shared/contracts/messages/message-count.ts';
 import type { ErasedMessage, Topic } from '@grapevine/shared/contracts/node-api.ts';
+import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import type { TopicPosition } from '@grapevine/shared/contracts/positions/cursor.ts';
+import { toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { everyTopic, type TopicAccess } from '@grapevine/shared/identity/topic-access.ts';
-import { toHex } from '@grapevine/shared/log/bytes.ts';
 import { hlcFromHex, hlcToHex } from '@grapevine/shared/log/hlc.ts';
 import { erasuresTopic, isInternalTopic } from '@grapevine/shared/log/internal-topics.ts';
 import type { ClosedLogs } from '../../replication/closed-logs/closed-logs.ts';

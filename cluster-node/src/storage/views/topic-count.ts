@@ -1,5 +1,5 @@
 /** Recounts the totals of a topic from its postings, while these may change. */
-import { equalBytes } from '@grapevine/shared/log/bytes.ts';
+import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import type { NodeReader } from '@grapevine/shared/merkle/tree-reader.ts';
 import type { Batch } from '../store/batch.ts';
 import { readStored, unlessDamaged } from '../store/damage.ts';

@@ -1,7 +1,7 @@
 /** The totals of a topic. Stored in the table `topics` as `count u48 · bytes u48 · digest 32 · lastHlc u64`. */
 
 import type { Topic } from '@grapevine/shared/contracts/node-api.ts';
-import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/log/bytes.ts';
+import { ByteReader, ByteWriter, toHex } from '@grapevine/shared/encoding/bytes.ts';
 import { hlcToHex } from '@grapevine/shared/log/hlc.ts';
 import { readStored } from '../store/damage.ts';
 

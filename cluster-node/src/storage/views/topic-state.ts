@@ -6,7 +6,7 @@
  * The view also lists the older messages of each key: readers get its history from them, one of them becomes the newest if the newest is erased, and retention can find what newer
  * messages replaced.
  */
-import { equalBytes } from '@grapevine/shared/log/bytes.ts';
+import { equalBytes } from '@grapevine/shared/encoding/bytes.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import type { Batch } from '../store/batch.ts';
 import { unlessDamaged } from '../store/damage.ts';

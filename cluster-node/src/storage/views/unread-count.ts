@@ -1,7 +1,8 @@
 /** Counts the messages of a topic that a reader has not read. It walks the topic's postings, and reads no message. */
-import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
+
 import { limits } from '@grapevine/shared/contracts/limits.ts';
-import type { MessageCount } from '@grapevine/shared/contracts/message-count.ts';
+import type { MessageCount } from '@grapevine/shared/contracts/messages/message-count.ts';
+import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
 import { segmentFirstHlc } from '../../replication/wire/segment.ts';
 import { unlessDamaged } from '../store/damage.ts';
 import type { KeyValueReader } from '../store/key-value.ts';

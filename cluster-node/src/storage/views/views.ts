@@ -1,8 +1,8 @@
-import type { Vector } from '@grapevine/shared/contracts/consistency-token.ts';
-import type { TopicPosition } from '@grapevine/shared/contracts/cursor.ts';
-import type { HistoryKind } from '@grapevine/shared/contracts/expired-history.ts';
-import type { MessageCount } from '@grapevine/shared/contracts/message-count.ts';
+import type { MessageCount } from '@grapevine/shared/contracts/messages/message-count.ts';
 import type { ErasedMessage, Topic } from '@grapevine/shared/contracts/node-api.ts';
+import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import type { TopicPosition } from '@grapevine/shared/contracts/positions/cursor.ts';
+import type { HistoryKind } from '@grapevine/shared/contracts/positions/expired-history.ts';
 import type { TopicAccess } from '@grapevine/shared/identity/topic-access.ts';
 import type { LocalEntry } from '../../replication/wire/archived-record.ts';
 import type { MessageFilter } from './message-filter.ts';

@@ -1,5 +1,5 @@
-import { definedOnly } from '@grapevine/shared/cluster-client/defined-only.ts';
 import type { IncomingConfig } from '@grapevine/shared/config/schema.ts';
+import { definedOnly } from '@grapevine/shared/contracts/input/defined-only.ts';
 import { RetentionPolicy, type StreamInfo } from '@nats-io/jetstream';
 import type { Msg } from '@nats-io/transport-node';
 import type { Position, Source, SourceMessage, Start } from '../source.ts';

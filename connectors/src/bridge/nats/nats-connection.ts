@@ -1,5 +1,5 @@
-import { definedOnly } from '@grapevine/shared/cluster-client/defined-only.ts';
 import type { OutgoingConfig } from '@grapevine/shared/config/schema.ts';
+import { definedOnly } from '@grapevine/shared/contracts/input/defined-only.ts';
 import { latestText } from '@grapevine/shared/files/latest-text.ts';
 import {
   type ConnectionOptions,

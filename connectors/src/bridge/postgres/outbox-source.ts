@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Publication } from '@grapevine/client/connect.ts';
-import { pause } from '@grapevine/shared/cluster-client/pause.ts';
 import type { OutboxConfig } from '@grapevine/shared/config/outbox-schema.ts';
+import { pause } from '@grapevine/shared/resilience/pause.ts';
 import pg from 'pg';
 import type { Delay, Position, ReceiptTopic, Source, SourceMessage, Start } from '../source.ts';
 import { type Anchors, anchorOf, anchorsSchema, furthest, nextAnchor } from './anchors.ts';

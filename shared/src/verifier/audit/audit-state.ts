@@ -1,8 +1,8 @@
 /** Decodes what an auditor trusts. */
 import { z } from 'zod';
-import { maxAuditedNodes, nodeKeySchema } from '../../contracts/audit.ts';
+import { maxAuditedNodes, nodeKeySchema } from '../../contracts/cluster/audit.ts';
+import { nodeNameSchema } from '../../contracts/cluster/repair.ts';
 import { signedHeadSchema } from '../../contracts/node-api.ts';
-import { nodeNameSchema } from '../../contracts/repair.ts';
 import type { AuditState, PinnedKey } from './report.ts';
 
 /** The state or the keys that an audit was given are not those of a report. */

@@ -8,7 +8,7 @@ import {
   type PrefixProof,
   prefixProofSchema,
   type Statement,
-} from '../../contracts/audit.ts';
+} from '../../contracts/cluster/audit.ts';
 import { limits } from '../../contracts/limits.ts';
 import type { SignedHeadJson } from '../../contracts/node-api.ts';
 import { flawOfHeads, flawOfStatement } from '../statement.ts';

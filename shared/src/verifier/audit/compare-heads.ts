@@ -1,5 +1,5 @@
 /** Proves that the heads of one log belong to one history. */
-import type { PrefixProof } from '../../contracts/audit.ts';
+import type { PrefixProof } from '../../contracts/cluster/audit.ts';
 import type { SignedHeadJson } from '../../contracts/node-api.ts';
 import { nobleHeadVerifier } from '../../log/head.ts';
 import { signedHeadOf } from '../signed-head.ts';

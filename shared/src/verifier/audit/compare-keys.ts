@@ -1,5 +1,5 @@
 /** Decides which of the keys that have signed statements are those of the cluster. */
-import type { Statement } from '../../contracts/audit.ts';
+import type { Statement } from '../../contracts/cluster/audit.ts';
 import { flawOfMembers } from '../statement.ts';
 import type { ChangedKey, Disputed, PinnedKey } from './report.ts';
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { toHex } from '../../log/bytes.ts';
+import { signStatement } from '../../contracts/cluster/statement.ts';
+import { toHex } from '../../encoding/bytes.ts';
 import { nodeRoot } from '../../log/node-root.fixture.ts';
-import { signStatement } from '../../log/statement.ts';
 import { referenceConsistency, referenceRoot } from '../../merkle/reference-tree.fixture.ts';
 import { nobleTreeHash as hash } from '../../merkle/tree-hash.ts';
 import { Origin } from '../origin.fixture.ts';

@@ -4,9 +4,9 @@
  */
 import process from 'node:process';
 import { setTimeout as delay } from 'node:timers/promises';
-import type { Caller } from '@grapevine/shared/cluster-client/caller.ts';
-import { ClusterClient } from '@grapevine/shared/cluster-client/cluster-client.ts';
-import type { Job } from '@grapevine/shared/contracts/queue-api.ts';
+import type { Caller } from '@grapevine/shared/bff/cluster-client/caller.ts';
+import { ClusterClient } from '@grapevine/shared/bff/cluster-client/cluster-client.ts';
+import type { Job } from '@grapevine/shared/contracts/queues/queue-api.ts';
 import { IdentitySigner } from '@grapevine/shared/identity/identity.ts';
 import { systemClock } from '@grapevine/shared/ports/clock.ts';
 import { systemRandom } from '@grapevine/shared/ports/random.ts';

@@ -1,5 +1,5 @@
-import type { DiskUsage, NodeSpace } from '@grapevine/shared/contracts/node-space.ts';
-import { spaceWarnings, whenFull } from '@grapevine/shared/contracts/space-words.ts';
+import type { DiskUsage, NodeSpace } from '@grapevine/shared/contracts/cluster/node-space.ts';
+import { spaceWarnings, whenFull } from '@grapevine/shared/contracts/cluster/space-words.ts';
 import { spaceQuery, spaceSchema } from '../../api/space.ts';
 import { usePolledQuery } from '../../api/use-query.ts';
 import { bytes, count, duration, orDash, printable } from '../../format.ts';

@@ -1,5 +1,5 @@
 import { documents } from '@grapevine/client/documents.ts';
-import { deadLetterHeaders, deadLetterTopic } from '@grapevine/shared/contracts/queue-headers.ts';
+import { deadLetterHeaders, deadLetterTopic } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { useEffect, useState } from 'preact/hooks';
 import { type Message, pageSchema } from '../../api/messages.ts';
 import { jobSchema } from '../../api/queues.ts';

@@ -1,4 +1,4 @@
-import { deadLetterTopic } from '@grapevine/shared/contracts/queue-headers.ts';
+import { deadLetterTopic } from '@grapevine/shared/contracts/queues/queue-headers.ts';
 import { ask } from '../../api/graphql.ts';
 import { type May, useMay } from '../../api/permissions.ts';
 import { discardMutation, discardSchema, redriveOneMutation, redriveOneSchema } from '../../api/queues.ts';

@@ -1,0 +1,37 @@
+import type { Place } from '../records/records.ts';
+
+/** A map from positions to values. Nested maps need no text as key, which would take most of the time. */
+export class PlaceMap<Value> {
+  readonly #logs = new Map<string, Map<number, Value>>();
+  #size = 0;
+
+  get size(): number {
+    return this.#size;
+  }
+
+  get({ origin, seq }: Place): Value | undefined {
+    return this.#logs.get(origin)?.get(seq);
+  }
+
+  has({ origin, seq }: Place): boolean {
+    return this.#logs.get(origin)?.has(seq) === true;
+  }
+
+  set({ origin, seq }: Place, value: Value): void {
+    const log = this.#logs.get(origin) ?? new Map<number, Value>();
+    if (log.size === 0) this.#logs.set(origin, log);
+    const before = log.size;
+    this.#size += log.set(seq, value).size - before;
+  }
+
+  delete({ origin, seq }: Place): void {
+    const log = this.#logs.get(origin);
+    if (log?.delete(seq) !== true) return;
+    this.#size--;
+    if (log.size === 0) this.#logs.delete(origin);
+  }
+
+  *values(): Generator<Value> {
+    for (const log of this.#logs.values()) yield* log.values();
+  }
+}

@@ -1,0 +1,46 @@
+import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import type { LogRanges, Place } from '../records/records.ts';
+import { RangeSet } from './range-set.ts';
+
+/** Positions in several logs. It only grows, so the order of additions does not matter. */
+export class PlaceSet {
+  readonly #logs = new Map<string, RangeSet>();
+
+  constructor(ranges: readonly LogRanges[] = []) {
+    this.add(ranges);
+  }
+
+  has({ origin, seq }: Place): boolean {
+    return this.#logs.get(origin)?.has(seq) === true;
+  }
+
+  /** Returns the first entry of the log, from a place on, that is missing. */
+  endAt({ origin, seq }: Place): number {
+    return this.#logs.get(origin)?.endAt(seq) ?? seq;
+  }
+
+  add(added: readonly LogRanges[]): void {
+    for (const { origin, ranges } of added) {
+      const all = this.#logs.get(origin) ?? new RangeSet();
+      this.#logs.set(origin, all);
+      for (const range of ranges) all.add(range);
+    }
+  }
+
+  /** For each log, the number of entries before the first one that is missing. */
+  floor(): Vector {
+    return new Map(Array.from(this.#logs, ([origin, ranges]) => [origin, ranges.floor]));
+  }
+
+  ranges(): LogRanges[] {
+    return Array.from(this.#logs, ([origin, ranges]) => ({ origin, ranges: ranges.ranges() }));
+  }
+
+  /** The positions that are not in `other`. */
+  without(other: PlaceSet): LogRanges[] {
+    return Array.from(this.#logs, ([origin, ranges]) => {
+      const others = other.#logs.get(origin) ?? new RangeSet();
+      return { origin, ranges: ranges.ranges().flatMap((range) => others.gapsIn(range)) };
+    }).filter(({ ranges }) => ranges.length > 0);
+  }
+}

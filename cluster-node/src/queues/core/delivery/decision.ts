@@ -1,0 +1,98 @@
+import type { Now } from '../../../replication/core/ports.ts';
+import { RangeSet } from '../collections/range-set.ts';
+import type { DeadLetter, Outcome } from '../events.ts';
+import type { GroupPorts } from '../group-ports.ts';
+import type { Message } from '../message.ts';
+import type { Failure, GroupRecord, LogRanges } from '../records/records.ts';
+import { maxRetryDelayMs } from '../waiting/retry-delay.ts';
+
+/**
+ * Runs of a repeated message that were missed for longer are skipped, except the first. Long enough for a failed worker and the restart of a
+ * machine; short enough that a job each second has at most 300 runs to make up for.
+ */
+const catchUpMs = 300_000;
+
+/** Messages that workers do not have any more. Those that are `gone` are not even repeated. */
+export type Ended = Readonly<{ gone: readonly Message[]; done: readonly Message[]; failed: readonly FailedMessage[] }>;
+
+/** A message that was not processed. */
+export interface FailedMessage {
+  readonly message: Message;
+  /** Failed attempts, this one included. */
+  readonly attempts: number;
+  readonly reason: string;
+  /** Whether there are no further attempts, whatever the group's rules allow. */
+  readonly isFinal: boolean;
+  /** Whether its worker wants it later, without having failed. */
+  readonly isPostponed?: boolean;
+  /** Whether a repeated message has no further runs either. */
+  readonly endsRepetition?: boolean;
+  /** Time until the next attempt, if there is one. */
+  readonly delayMs: number;
+}
+
+/** Returns a failure as its worker wants it. */
+export function asReported(failure: FailedMessage, outcome: Extract<Outcome, { reason: string }>): FailedMessage {
+  if (outcome.kind === 'reject') return { ...failure, isFinal: true };
+  const { delayMs = failure.delayMs, isPostponed = false } = outcome;
+  return { ...failure, delayMs, isPostponed, attempts: isPostponed ? failure.message.failures : failure.attempts };
+}
+
+/** What becomes of some messages, and the records that say so. */
+export interface Decision {
+  /** Never delivered again. */
+  readonly settled: readonly Message[];
+  readonly retried: readonly { readonly message: Message; readonly failure: Failure }[];
+  readonly records: readonly GroupRecord[];
+  readonly deadLetters: readonly DeadLetter[];
+}
+
+export function decide(ports: GroupPorts, { gone, done, failed }: Ended, now: Now): Decision {
+  const { group, rules, replay } = ports.state;
+  const settled = [...gone];
+  const retried: { message: Message; failure: Failure }[] = [];
+  const deadLetters: DeadLetter[] = [];
+  /** This run has ended. */
+  const end = (message: Message): void => {
+    const { origin, seq } = message.position;
+    const runMs = nextRunMs(ports, message, now);
+    const failure = { origin, seq, runMs, attempts: 0, retryAtMs: runMs, reason: '' };
+    if (Number.isFinite(runMs)) retried.push({ message, failure });
+    else settled.push(message);
+  };
+  for (const message of done) end(message);
+  for (const { message, attempts, reason, isFinal, isPostponed, endsRepetition, delayMs } of failed) {
+    const { origin, seq } = message.position;
+    if (isFinal || (attempts >= rules.maxAttempts && isPostponed !== true)) {
+      if (endsRepetition === true) settled.push(message);
+      else end(message);
+      const letter = { group, origin, seq, reason, attempts };
+      deadLetters.push(message.position.repetition === undefined ? letter : { ...letter, runMs: message.runMs });
+    } else {
+      const waitMs = Math.min(maxRetryDelayMs, delayMs);
+      const retryAtMs = Math.ceil(now.wallMs + waitMs);
+      retried.push({ message, failure: { origin, seq, runMs: message.runMs, attempts, retryAtMs, reason } });
+    }
+  }
+  const records: GroupRecord[] = [];
+  if (settled.length > 0) records.push({ kind: 'settle', group, replay, settled: rangesOf(settled) });
+  if (retried.length > 0)
+    records.push({ kind: 'retry', group, replay, failures: retried.map(({ failure }) => failure) });
+  return { settled, retried, records, deadLetters };
+}
+
+/** Returns the next time at which a message is repeated; infinite if there is none. */
+function nextRunMs({ reader, isGone }: GroupPorts, { position, runMs }: Message, now: Now): number {
+  if (position.repetition === undefined) return Number.POSITIVE_INFINITY;
+  const nextMs = reader.nextRunMs(position.repetition, Math.max(runMs, now.wallMs - catchUpMs));
+  return isGone(position, nextMs) ? Number.POSITIVE_INFINITY : nextMs;
+}
+
+/** Consecutive messages of the group give one range, whatever lies between them in the log. */
+function rangesOf(messages: readonly Message[]): LogRanges[] {
+  const logs = new Map<string, RangeSet>();
+  for (const { position } of messages) {
+    logs.getOrInsertComputed(position.origin, () => new RangeSet()).add([position.from, position.seq + 1]);
+  }
+  return [...logs].map(([origin, ranges]) => ({ origin, ranges: ranges.ranges() }));
+}

@@ -1,0 +1,186 @@
+import type { Now } from '../../../replication/core/ports.ts';
+import type { GroupPorts } from '../group-ports.ts';
+import type { JobResult } from '../jobs/job-result.ts';
+import { newResults } from '../jobs/new-results.ts';
+import type { Lease, Message } from '../message.ts';
+import type { Confirmed } from '../ownership/confirmations.ts';
+import { holdOf } from '../records/lease-records.ts';
+import { compareTokens, type Failure, type GroupRecord } from '../records/records.ts';
+import type { Backlog } from '../waiting/backlog.ts';
+import { applyFailure, retryDelayMs } from '../waiting/retry-delay.ts';
+import { decide, type Ended, type FailedMessage } from './decision.ts';
+import { Leases } from './leases.ts';
+import { leaseEndedReason, Suspects } from './suspects.ts';
+
+/** Time after which records are written once more if the disk refused them, in milliseconds. */
+export const rewriteMs = 1_000;
+
+/**
+ * The messages of a group that workers have, or about which a record is being written. They come from the schedule, and return to it or are
+ * settled once a majority of the voters has the record that says so.
+ */
+export class InFlight {
+  readonly leases = new Leases();
+  readonly suspects: Suspects;
+  readonly #ports: GroupPorts;
+  readonly #backlog: Backlog;
+  /** Messages in the states `leased` and `deciding`. */
+  #size = 0;
+  /** Those of them that no worker has or will get. They do not count for `maxInFlight`, or a steady flow of them would halt the group. */
+  #dropping = 0;
+
+  constructor(ports: GroupPorts, backlog: Backlog) {
+    this.suspects = new Suspects(ports.state);
+    this.#ports = ports;
+    this.#backlog = backlog;
+  }
+
+  /** The messages that count for `maxInFlight`. */
+  get count(): number {
+    return this.#size - this.#dropping;
+  }
+
+  get isFull(): boolean {
+    return this.count >= this.#ports.state.rules.maxInFlight;
+  }
+
+  get isEmpty(): boolean {
+    return this.#size === 0;
+  }
+
+  leased(): Message[] {
+    return [...this.#backlog.messages()].filter(({ state }) => state === 'leased');
+  }
+
+  /** Keeps a waiting message from workers while a record about it is written. */
+  withhold(message: Message): void {
+    message.state = 'deciding';
+    message.lease = undefined;
+    this.#size++;
+  }
+
+  /** Gives a waiting message a new lease, which has not started yet. */
+  reserve(message: Message, call: string | undefined, { monotonicMs: sinceMs }: Now): Message {
+    const [token, attempt] = [this.#ports.nextToken(), message.failures + 1];
+    this.suspects.leased(message);
+    this.withhold(message);
+    message.lease = { token, attempt, sinceMs, untilMs: sinceMs + this.#ports.options.leaseMs, call };
+    return message;
+  }
+
+  /** Adds a message that a worker has already. */
+  resume(message: Message, lease: Lease): void {
+    this.suspects.leased(message);
+    this.#backlog.schedule.occupy(message);
+    this.leases.start(message, lease);
+    this.#size++;
+  }
+
+  /** Returns a message to the schedule without counting an attempt. */
+  release(message: Message, now: Now): void {
+    this.#size--;
+    this.#backlog.schedule.add(message, now);
+    const records = this.#holdEnd(message, now);
+    if (records.length > 0) this.#ports.write(records, [], () => {});
+  }
+
+  /** Forgets a message whose lease has ended. It has to be read again unless it is settled. */
+  remove(message: Message, now: Now): void {
+    this.#size--;
+    this.#backlog.remove(message, now);
+  }
+
+  /** Counts a failed attempt for each lease whose time is up. */
+  endLeases(now: Now): void {
+    const failed: FailedMessage[] = [];
+    for (let ended = this.leases.takeEnded(now.monotonicMs); ended !== undefined; ) {
+      if (this.#ports.state.isSettled(ended.position)) this.remove(ended, now);
+      else failed.push(this.failureOf(ended, leaseEndedReason));
+      ended = this.leases.takeEnded(now.monotonicMs);
+    }
+    this.decide({ failed }, now, () => {});
+  }
+
+  /** Returns the failure of the current attempt, with the usual delay. */
+  failureOf(message: Message, reason: string): FailedMessage {
+    const attempts = message.failures + 1;
+    const delayMs = retryDelayMs(attempts, this.#ports.options.retryMs, this.#ports.random);
+    return { message, attempts, reason, isFinal: false, delayMs };
+  }
+
+  /** Writes down what becomes of messages whose leases have ended or that are withheld, and then acts accordingly. */
+  decide({ gone = [], done = [], failed = [] }: Partial<Ended>, now: Now, confirmed: Confirmed): void {
+    if (gone.length + done.length + failed.length === 0) {
+      confirmed('held', now);
+      return;
+    }
+    const { state } = this.#ports;
+    const { replay } = state;
+    const decision = decide(this.#ports, { gone, done, failed }, now);
+    const { settled, retried, deadLetters } = decision;
+    const holdEnds = failed.flatMap(({ message, isPostponed }) =>
+      isPostponed === true ? this.#holdEnd(message, now) : [],
+    );
+    const records = [...newResults(this.#ports, done, decision), ...decision.records, ...holdEnds];
+    this.#ports.write(records, deadLetters, (confirmation, then) => {
+      if (confirmation === 'held') {
+        for (const message of settled) this.remove(message, then);
+        for (const { message, failure } of retried) this.#retry(message, failure, then);
+        // The records do not count for messages that were replayed meanwhile.
+        if (compareTokens(state.replay, replay) !== 0) this.#backlog.readAgain(then);
+      } else if (confirmation === 'failed') {
+        for (const message of settled) this.#restore(message, then);
+        for (const { message } of retried) this.#restore(message, then);
+      }
+      confirmed(confirmation, then);
+    });
+  }
+
+  /** Settles waiting messages that no worker will get. */
+  drop(gone: readonly Message[], now: Now, confirmed: Confirmed): void {
+    for (const message of gone) this.withhold(message);
+    this.#dropping += gone.length;
+    this.decide({ gone }, now, (confirmation, then) => {
+      this.#dropping -= gone.length;
+      confirmed(confirmation, then);
+    });
+  }
+
+  /** Writes the records that cancel a message that is waiting or leased. Meanwhile, workers can neither get nor settle it. */
+  withdraw(message: Message, records: readonly (GroupRecord | JobResult)[], confirmed: Confirmed): void {
+    if (message.state === 'leased') this.leases.end(message);
+    else {
+      this.#backlog.schedule.occupy(message);
+      this.withhold(message);
+    }
+    this.#ports.write(records, [], (confirmation, then) => {
+      if (confirmation === 'held' && message.lease !== undefined) message.lease.isCancelled = true;
+      if (confirmation !== 'lost') this.#restore(message, then);
+      if (confirmation === 'failed') this.#backlog.restart();
+      confirmed(confirmation, then);
+    });
+  }
+
+  /** Returns the record that ends a lease that was written down. The next owner would wait for it, and then count an attempt. */
+  #holdEnd(message: Message, now: Now): GroupRecord[] {
+    const { state, nextToken } = this.#ports;
+    const { lease, position } = message;
+    const hold = lease?.isRecorded === true ? holdOf(message, lease, now) : state.hold(position);
+    if (hold === undefined || hold.leaseMs === 0) return [];
+    const holds = [{ ...hold, token: nextToken(), heldMs: 0, leaseMs: 0 }];
+    return [{ kind: 'hold', group: state.group, replay: state.replay, holds }];
+  }
+
+  #retry(message: Message, failure: Failure, now: Now): void {
+    applyFailure(message, failure, now);
+    this.#size--;
+    this.#backlog.schedule.add(message, now);
+  }
+
+  /** Gives a message back to its worker after a write, or removes it if it has none. */
+  #restore(message: Message, now: Now): void {
+    const { lease } = message;
+    if (lease === undefined) this.remove(message, now);
+    else this.leases.start(message, { ...lease, untilMs: Math.max(lease.untilMs, now.monotonicMs + rewriteMs) });
+  }
+}

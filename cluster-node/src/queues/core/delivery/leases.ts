@@ -1,0 +1,74 @@
+import { Heap } from '../collections/heap.ts';
+import type { Lease, Message } from '../message.ts';
+
+/** Extensions by less than this many milliseconds change nothing, so that eager workers cannot fill the memory. */
+const minExtensionMs = 1_000;
+
+/** The copies of the bridge are short, and it extends their leases. After it was killed, their keys stand still for this many milliseconds. */
+const bridgeLeaseMs = 10_000;
+
+/** Returns how long a lease lasts in a group. `usualMs`: the configured time. */
+export function leaseMsOf(group: string, usualMs: number): number {
+  return group.startsWith('bridge/') ? Math.min(usualMs, bridgeLeaseMs) : usualMs;
+}
+
+/** The messages that workers have, by the time at which their leases end. */
+export class Leases {
+  /** Messages that are delivered together have one end, so a batch costs one timer. */
+  readonly #byEnd = new Map<number, Set<Message>>();
+  readonly #ends = new Heap<number>((a, b) => a < b);
+
+  start(message: Message, lease: Lease): void {
+    message.state = 'leased';
+    message.lease = lease;
+    this.#add(message, lease.untilMs);
+  }
+
+  /** Returns the end of the lease, which is never earlier than before. */
+  extend(message: Message, lease: Lease, untilMs: number): number {
+    if (untilMs >= lease.untilMs + minExtensionMs) {
+      this.#delete(message, lease.untilMs);
+      lease.untilMs = untilMs;
+      this.#add(message, untilMs);
+    }
+    return lease.untilMs;
+  }
+
+  /** The worker has reported what became of the message. */
+  end(message: Message): void {
+    message.state = 'deciding';
+    if (message.lease !== undefined) this.#delete(message, message.lease.untilMs);
+  }
+
+  /** Ends and returns a lease whose time is up, if there is one. */
+  takeEnded(nowMs: number): Message | undefined {
+    if (this.wakeAtMs > nowMs) return undefined;
+    const [message] = this.#byEnd.get(this.wakeAtMs) ?? [];
+    if (message !== undefined) this.end(message);
+    return message;
+  }
+
+  /** The end of the earliest lease. */
+  get wakeAtMs(): number {
+    return this.#ends.top ?? Number.POSITIVE_INFINITY;
+  }
+
+  #add(message: Message, endMs: number): void {
+    const others = this.#byEnd.get(endMs);
+    if (others !== undefined) {
+      others.add(message);
+      return;
+    }
+    this.#byEnd.set(endMs, new Set([message]));
+    this.#ends.push(endMs);
+  }
+
+  #delete(message: Message, endMs: number): void {
+    const others = this.#byEnd.get(endMs);
+    others?.delete(message);
+    if (others?.size !== 0) return;
+    this.#byEnd.delete(endMs);
+    // Otherwise the node would wake up for each lease that has ended in time.
+    while (this.#ends.top !== undefined && !this.#byEnd.has(this.#ends.top)) this.#ends.pop();
+  }
+}

@@ -1,0 +1,30 @@
+import type { Settlement } from '../events.ts';
+import { compareTokens } from '../records/records.ts';
+
+/** Enough for the responses that can be lost when a connection breaks. */
+const most = 1_000;
+
+/** The last confirmed settlements. A worker that did not get the response settles once more, and is not late. */
+export class RecentSettlements {
+  /** A ring. Every job is added and hardly any is looked for, so a map would cost more than it saves. */
+  readonly #settled: Settlement[] = [];
+  #next = 0;
+
+  add(settlements: readonly Settlement[]): void {
+    for (const settlement of settlements) {
+      this.#settled[this.#next] = settlement;
+      this.#next = (this.#next + 1) % most;
+    }
+  }
+
+  /** Whether this delivery was settled with the same kind of outcome. */
+  has({ receipt: { origin, seq, token }, outcome: { kind } }: Settlement): boolean {
+    return this.#settled.some(
+      ({ receipt, outcome }) =>
+        receipt.seq === seq &&
+        receipt.origin === origin &&
+        compareTokens(receipt.token, token) === 0 &&
+        outcome.kind === kind,
+    );
+  }
+}

@@ -1,0 +1,125 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import fc from '@grapevine/test/fixtures/fast-check.ts';
+import { type GroupRecord, noReplay, type Place } from '../records/records.ts';
+import { GroupState } from './group-state.ts';
+
+const group = 'jobs';
+const place = fc.record({ origin: fc.constantFrom('a', 'b'), seq: fc.nat(9) });
+const token = fc.record({ epoch: fc.integer({ min: 1, max: 3 }), counter: fc.integer({ min: 1, max: 5 }) });
+const attempt = fc.integer({ min: 1, max: 4 });
+/** The last replay that the writer of a record knew. */
+const replay = fc.constantFrom(noReplay, { epoch: 1, counter: 9 }, { epoch: 2, counter: 9 });
+
+const record: fc.Arbitrary<GroupRecord> = fc.oneof(
+  fc.tuple(place, replay).map(([{ origin, seq }, after]): GroupRecord => {
+    return { kind: 'settle', group, replay: after, settled: [{ origin, ranges: [[Math.max(0, seq - 1), seq + 1]] }] };
+  }),
+  fc.tuple(place, replay).map(([{ origin, seq }, of]): GroupRecord => {
+    return { kind: 'replay', group, token: of, places: of === noReplay ? [] : [{ origin, ranges: [[seq, seq + 4]] }] };
+  }),
+  fc.tuple(place, replay, attempt, fc.nat(99), fc.constantFrom('busy', 'slow')).map(
+    ([at, after, attempts, retryAtMs, reason]): GroupRecord => ({
+      kind: 'retry',
+      group,
+      replay: after,
+      failures: [{ ...at, runMs: retryAtMs % 2, attempts, retryAtMs, reason }],
+    }),
+  ),
+  fc.tuple(place, replay, attempt, token, fc.nat(99)).map(
+    ([at, after, number, of, leaseMs]): GroupRecord => ({
+      kind: 'hold',
+      group,
+      replay: after,
+      holds: [{ ...at, runMs: leaseMs % 2, attempt: number, token: of, heldMs: 0, leaseMs }],
+    }),
+  ),
+  // No two definitions have the same token.
+  token.map((of): GroupRecord => {
+    const rules = { topics: [group], isOrdered: false, maxAttempts: of.counter, maxInFlight: 9, isPaused: false };
+    return { kind: 'define', group, token: of, rules };
+  }),
+);
+
+function stateAfter(records: readonly GroupRecord[]): GroupState {
+  const state = new GroupState(group);
+  for (const each of records) state.apply(each);
+  return state;
+}
+
+/** Everything that an owner reads from a state. */
+function contentOf(state: GroupState): unknown {
+  const places: Place[] = ['a', 'b'].flatMap((origin) => Array.from({ length: 12 }, (_, seq) => ({ origin, seq })));
+  const messages = places.map((at) => (state.isSettled(at) ? 'settled' : [state.failure(at), state.hold(at)]));
+  for (const at of places) {
+    const next = places.find(
+      ({ origin, seq }) => origin === at.origin && seq >= at.seq && !state.isSettled({ origin, seq }),
+    );
+    assert.equal(state.settledUntil(at), next?.seq ?? state.settledUntil({ origin: at.origin, seq: 11 }));
+  }
+  return [state.rules, messages, [...state.floor()].filter(([, floor]) => floor > 0).sort()];
+}
+
+describe('the state of a group', () => {
+  it('does not depend on the order of the records, nor on repetitions', () => {
+    const shuffled = fc
+      .array(record, { maxLength: 25 })
+      .chain((records) =>
+        fc.tuple(
+          fc.constant(records),
+          fc.shuffledSubarray([...records, ...records], { minLength: 2 * records.length }),
+        ),
+      );
+    fc.assert(
+      fc.property(shuffled, ([records, others]) => {
+        assert.deepEqual(contentOf(stateAfter(others)), contentOf(stateAfter(records)));
+      }),
+    );
+  });
+
+  it('is complete in a summary alone', () => {
+    fc.assert(
+      fc.property(fc.array(record, { maxLength: 25 }), (records) => {
+        const state = stateAfter(records);
+        assert.deepEqual(contentOf(stateAfter(state.summary())), contentOf(state));
+      }),
+    );
+  });
+
+  it('allows records to be erased that an earlier checkpoint covers', () => {
+    const state = new GroupState(group);
+    state.apply({ kind: 'checkpoint', group, replaces: new Map([['a', 5]]) });
+    assert.deepEqual(
+      [4, 5].map((seq) => state.isReplaced({ origin: 'a', seq })),
+      [true, false],
+    );
+    assert.equal(state.isReplaced({ origin: 'b', seq: 0 }), false);
+  });
+});
+
+it('after any replays and checkpoints, a message is settled if that was the last thing to happen to it', () => {
+  const step = fc.record({
+    kind: fc.constantFrom('settle', 'replay', 'checkpoint'),
+    from: fc.nat(11),
+    length: fc.nat(5),
+  });
+  fc.assert(
+    fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
+      let state = new GroupState(group);
+      const expected = Array.from({ length: 16 }, () => false);
+      for (const [i, { kind, from, length }] of steps.entries()) {
+        const places = [{ origin: 'a', ranges: [[from, from + length]] }];
+        if (kind === 'checkpoint') state = stateAfter(state.summary());
+        else expected.fill(kind === 'settle', from, from + length);
+        if (kind === 'settle') state.apply({ kind, group, replay: state.replay, settled: places });
+        if (kind === 'replay')
+          for (const one of state.replayRecords({ epoch: 1, counter: i }, places)) state.apply(one);
+        assert.deepEqual(
+          expected.map((_, seq) => state.isSettled({ origin: 'a', seq })),
+          expected,
+        );
+      }
+    }),
+    { seed: 1, numRuns: 300 },
+  );
+});

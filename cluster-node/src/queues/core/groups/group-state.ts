@@ -1,0 +1,324 @@
+import { limits } from '@grapevine/shared/contracts/limits.ts';
+import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import { PlaceMap } from '../collections/place-map.ts';
+import { PlaceSet } from '../collections/place-set.ts';
+import {
+  compareTokens,
+  type Delivered,
+  type Failure,
+  type GroupRecord,
+  type GroupRules,
+  type Hold,
+  type LogRanges,
+  noReplay,
+  type Place,
+  type Token,
+} from '../records/records.ts';
+import { Replays } from './replays.ts';
+
+const usualAttempts = 5;
+/** Below this number of entries, settled ones are not worth removing. */
+const smallMap = 64;
+/** The highest position that a record can name. */
+const endOfLog = 2 ** 48 - 1;
+/** No request has a token with this counter. It marks the definition that restates the usual rules of a group that was never defined. */
+const undefinedCounter = 0;
+
+/** What a record says about a message. */
+interface Known<Item extends Place> {
+  readonly item: Item;
+  /** The last replay before it. */
+  readonly replay: Token;
+}
+
+/**
+ * What the records say about a group. Every node keeps it, because any node may become the owner, and retention depends on
+ * it. Each part only moves in one direction, so the order of the records does not matter, and a record can be applied twice.
+ */
+export class GroupState {
+  readonly group: string;
+  /** The rules of a group that is not defined: it reads the topic with its own name. */
+  readonly usualRules: GroupRules;
+  #defined: { readonly token: Token; readonly rules: GroupRules } | undefined;
+  readonly #settled = new PlaceSet();
+  readonly #failures = new PlaceMap<Known<Failure>>();
+  readonly #holds = new PlaceMap<Known<Hold>>();
+  /** The call of the last delivery. It matters for seconds, so checkpoints leave it out. */
+  readonly #calls = new PlaceMap<Known<Delivered & { readonly call: string }>>();
+  readonly #replays = new Replays();
+  readonly #replaced = new Map<string, number>();
+  #pruneAt = smallMap;
+  /** Records that were applied. */
+  #records = 0;
+  /** How many of them came before the last checkpoint. */
+  #summarized = 0;
+
+  constructor(group: string) {
+    this.group = group;
+    this.usualRules = {
+      topics: [group],
+      isOrdered: false,
+      maxAttempts: usualAttempts,
+      maxInFlight: limits.inFlight,
+      isPaused: false,
+    };
+  }
+
+  get rules(): GroupRules {
+    return this.#defined?.rules ?? this.usualRules;
+  }
+
+  /** Whether the group was removed, and not defined since. */
+  get isRemoved(): boolean {
+    return this.rules.topics.length === 0;
+  }
+
+  /** Whether the log says nothing about the group. */
+  get isEmpty(): boolean {
+    return this.#records === 0;
+  }
+
+  /** Whether a definition would start the group. */
+  get isNew(): boolean {
+    return this.isEmpty || this.isRemoved || (this.#defined?.token.counter === undefinedCounter && !this.hasProgress);
+  }
+
+  /** Whether the log says something about its messages, which depends on its topics and their order. */
+  get hasProgress(): boolean {
+    const counts = ({ item }: Known<Place>): boolean =>
+      this.failure(item) !== undefined || (this.hold(item)?.leaseMs ?? 0) > 0;
+    return this.#settledWithout([]).length > 0 || [...this.#failures.values(), ...this.#holds.values()].some(counts);
+  }
+
+  /** Records since the last checkpoint. */
+  get newRecords(): number {
+    return this.#records - this.#summarized;
+  }
+
+  /** The last replay; `noReplay` if there was none. */
+  get replay(): Token {
+    return this.#replays.last;
+  }
+
+  apply(record: GroupRecord): void {
+    this.#records++;
+    switch (record.kind) {
+      case 'define':
+        if (this.#defined === undefined || compareTokens(record.token, this.#defined.token) > 0) this.#defined = record;
+        break;
+      case 'settle':
+        this.#settled.add(record.settled);
+        this.#replays.settle(record.replay, record.settled);
+        break;
+      case 'retry':
+        for (const item of record.failures)
+          this.#note(this.#failures, { item, replay: record.replay }, compareFailures);
+        break;
+      case 'hold':
+        for (const item of record.holds) this.#note(this.#holds, { item, replay: record.replay }, compareHolds);
+        break;
+      case 'call':
+        for (const delivery of record.deliveries) {
+          const known = { item: { ...delivery, call: record.call }, replay: noReplay };
+          this.#note(this.#calls, known, (a, b) => compareTokens(a.item.token, b.item.token));
+        }
+        break;
+      case 'replay':
+        this.#replays.add(record.token, record.places);
+        break;
+      case 'checkpoint':
+        this.#summarized = this.#records;
+        for (const [origin, size] of record.replaces) {
+          this.#replaced.set(origin, Math.max(size, this.#replaced.get(origin) ?? 0));
+        }
+    }
+  }
+
+  isSettled(place: Place): boolean {
+    return this.#settled.has(place) && !this.#replays.isUnsettled(place);
+  }
+
+  /** Returns the first entry of a log, from a place on, that is not settled. */
+  settledUntil(place: Place): number {
+    const { origin, seq } = place;
+    if (!this.isSettled(place)) return seq;
+    const end = this.#settled.endAt(place);
+    const again = this.#replays.unsettled().find((log) => log.origin === origin)?.ranges ?? [];
+    return Math.min(end, ...again.flatMap(([from]) => (from > seq ? [from] : [])));
+  }
+
+  /** For each log, a number of first entries in which everything is settled. */
+  floor(): Vector {
+    const floor = new Map(this.#settled.floor());
+    for (const { origin, ranges } of this.#replays.unsettled()) {
+      const first = ranges[0]?.[0];
+      if (first !== undefined) floor.set(origin, Math.min(first, floor.get(origin) ?? 0));
+    }
+    return floor;
+  }
+
+  /** The last failed attempt. Those from before a replay do not count. */
+  failure(place: Place): Failure | undefined {
+    const known = this.#failures.get(place);
+    const isOutdated = known !== undefined && this.#replays.includesAfter(place, known.replay);
+    return isOutdated ? undefined : known?.item;
+  }
+
+  /** Messages that failed and are not settled. */
+  get retrying(): number {
+    return [...this.#failures.values()].filter(
+      ({ item }) => !this.isSettled(item) && (this.failure(item)?.attempts ?? 0) > 0,
+    ).length;
+  }
+
+  /** The lease that an owner wrote down, unless that attempt has ended since. */
+  hold(place: Place): Hold | undefined {
+    const known = this.#holds.get(place);
+    if (known === undefined || (this.#settled.has(place) && this.#replays.includesAfter(place, known.replay)))
+      return undefined;
+    const failed = this.#failures.get(place);
+    const hasEnded =
+      failed !== undefined && (compareRuns(known, failed) || known.item.attempt - failed.item.attempts) <= 0;
+    return hasEnded ? undefined : known.item;
+  }
+
+  /** The leases that were written down and have not ended. */
+  holds(): Hold[] {
+    const holds = Array.from(this.#holds.values(), ({ item }) => item);
+    return holds.filter((hold) => hold.leaseMs > 0 && !this.isSettled(hold) && this.hold(hold) !== undefined);
+  }
+
+  /** The call that asked for a delivery, if it was written down. */
+  callOf(delivery: Delivered): string | undefined {
+    const known = this.#calls.get(delivery)?.item;
+    return known !== undefined && compareTokens(known.token, delivery.token) === 0 ? known.call : undefined;
+  }
+
+  /** Whether the message was replayed after a delivery. */
+  isReplayedAfter(place: Place, delivery: Token): boolean {
+    return this.#replays.includesAfter(place, delivery);
+  }
+
+  /** Returns the record that ends all leases that were written down, for the replay with which a removed group starts again. */
+  holdsEnded(replay: Token): GroupRecord {
+    const ended = { token: replay, runMs: 0, attempt: 1, heldMs: 0, leaseMs: 0 };
+    const holds = Array.from(this.#holds.values(), ({ item }) => ({ ...item, ...ended }));
+    return { kind: 'hold', group: this.group, replay, holds };
+  }
+
+  /** Whether a later checkpoint says everything that a record at this position says. */
+  isReplaced({ origin, seq }: Place): boolean {
+    return seq < (this.#replaced.get(origin) ?? 0);
+  }
+
+  /** Returns records that say the same as all those that were applied. */
+  summary(): readonly GroupRecord[] {
+    this.#prune();
+    const { group } = this;
+    const records: readonly GroupRecord[] = [
+      ...(this.#defined === undefined ? [] : [{ kind: 'define', group, ...this.#defined } as const]),
+      { kind: 'settle', group, replay: noReplay, settled: this.#settled.ranges() },
+      ...this.#replays.all().flatMap(({ token, places, settled }): GroupRecord[] => [
+        { kind: 'settle', group, replay: token, settled: settled.ranges() },
+        { kind: 'replay', group, token, places: places.ranges() },
+      ]),
+      ...byReplay(this.#failures).map(([replay, failures]) => ({ kind: 'retry', group, replay, failures }) as const),
+      ...byReplay(this.#holds).map(([replay, holds]) => ({ kind: 'hold', group, replay, holds }) as const),
+    ];
+    return records.filter((record) => !isVoid(record));
+  }
+
+  /**
+   * Returns the records that make messages unsettled again, to be written in this order. The replay also includes all other settled
+   * messages, and settles these at once: earlier replays are then needed only for what is left of them.
+   */
+  replayRecords(token: Token, places: readonly LogRanges[]): GroupRecord[] {
+    const { group } = this;
+    const settled = this.#settledWithout(places);
+    return [
+      { kind: 'settle', group, replay: token, settled },
+      { kind: 'replay', group, token, places: new PlaceSet([...places, ...settled]).ranges() },
+    ];
+  }
+
+  /**
+   * Returns records that keep the group as it is, whatever records with earlier tokens arrive later: a replay of these logs that settles at once
+   * what is settled, and repeats failures and leases. They have to be written in this order.
+   */
+  restatement(token: Token, origins: Iterable<string>): GroupRecord[] {
+    const { group, rules } = this;
+    const failures = Array.from(this.#failures.values(), ({ item }) => item).filter(
+      (failure) => !this.isSettled(failure) && this.failure(failure) !== undefined,
+    );
+    const isDefined = (this.#defined?.token.counter ?? undefinedCounter) !== undefinedCounter;
+    return [
+      { kind: 'settle', group, replay: token, settled: this.#settledWithout([]) },
+      { kind: 'retry', group, replay: token, failures },
+      { kind: 'hold', group, replay: token, holds: this.holds() },
+      { kind: 'replay', group, token, places: Array.from(origins, (origin) => ({ origin, ranges: [[0, endOfLog]] })) },
+      { kind: 'define', group, token: isDefined ? token : { ...token, counter: undefinedCounter }, rules },
+    ];
+  }
+
+  #settledWithout(places: readonly LogRanges[]): LogRanges[] {
+    return this.#settled.without(new PlaceSet([...places, ...this.#replays.unsettled()]));
+  }
+
+  #note<Item extends Place>(
+    all: PlaceMap<Known<Item>>,
+    one: Known<Item>,
+    compare: (a: Known<Item>, b: Known<Item>) => number,
+  ): void {
+    const known = all.get(one.item);
+    if (known === undefined || compare(one, known) > 0) all.set(one.item, one);
+    this.#pruneIfLarge();
+  }
+
+  /** Settled messages are removed when the maps have doubled, so each costs the same on average. */
+  #pruneIfLarge(): void {
+    if (this.#failures.size + this.#holds.size < this.#pruneAt) return;
+    this.#prune();
+    this.#pruneAt = smallMap + 2 * (this.#failures.size + this.#holds.size);
+  }
+
+  #prune(): void {
+    for (const all of [this.#failures, this.#holds, this.#calls]) {
+      for (const { item } of [...all.values()]) if (this.isSettled(item)) all.delete(item);
+    }
+  }
+}
+
+function byReplay<Item extends Place>(all: PlaceMap<Known<Item>>): (readonly [Token, readonly Item[]])[] {
+  const groups = Map.groupBy(all.values(), ({ replay: { epoch, counter } }) => `${epoch}.${counter}`);
+  return [...groups.values()].flatMap((known) => {
+    const [first] = known;
+    return first === undefined ? [] : [[first.replay, known.map(({ item }) => item)] as const];
+  });
+}
+
+/** Whether a record says nothing, for example because there was no replay. */
+function isVoid(record: GroupRecord): boolean {
+  return (
+    (record.kind === 'settle' && record.settled.length === 0) ||
+    (record.kind === 'replay' && record.places.length === 0)
+  );
+}
+
+function compareRuns(a: Known<Failure | Hold>, b: Known<Failure | Hold>): number {
+  return compareTokens(a.replay, b.replay) || a.item.runMs - b.item.runMs;
+}
+
+/** Two owners in succession can record the same attempt. Any order does, if all nodes use the same. */
+function compareFailures(a: Known<Failure>, b: Known<Failure>): number {
+  const order = compareRuns(a, b) || a.item.attempts - b.item.attempts;
+  return order || a.item.retryAtMs - b.item.retryAtMs || (a.item.reason > b.item.reason ? 1 : -1);
+}
+
+function compareHolds(a: Known<Hold>, b: Known<Hold>): number {
+  const order = compareRuns(a, b) || a.item.attempt - b.item.attempt;
+  return order || compareTokens(a.item.token, b.item.token) || endOf(a.item) - endOf(b.item);
+}
+
+function endOf({ heldMs, leaseMs }: Hold): number {
+  return heldMs + leaseMs;
+}

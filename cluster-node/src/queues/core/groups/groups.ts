@@ -1,0 +1,72 @@
+import { isDeadLetterTopic } from '@grapevine/shared/contracts/queues/queue-headers.ts';
+import type { GroupRecord, Place } from '../records/records.ts';
+import { GroupState } from './group-state.ts';
+
+/** The state of every group that the log mentions, or that has workers. */
+export class Groups {
+  readonly #groups = new Map<string, GroupState>();
+  /** Only groups that the log mentions. */
+  readonly #byTopic = new Map<string, Set<GroupState>>();
+
+  /** The names of all groups, in alphabetical order. */
+  names(): string[] {
+    return [...this.#groups.keys()].sort();
+  }
+
+  all(): Iterable<GroupState> {
+    return this.#groups.values();
+  }
+
+  find(group: string): GroupState | undefined {
+    return this.#groups.get(group);
+  }
+
+  /** Returns the state of a group, which stays the same object until `forget`. */
+  get(group: string): GroupState {
+    const known = this.#groups.get(group);
+    if (known !== undefined) return known;
+    const state = new GroupState(group);
+    this.#groups.set(group, state);
+    return state;
+  }
+
+  /** The group has no workers any more. */
+  forget(state: GroupState): void {
+    if (state.isEmpty) this.#groups.delete(state.group);
+  }
+
+  apply(record: GroupRecord): void {
+    const state = this.get(record.group);
+    const before = state.isEmpty ? [] : state.rules.topics;
+    state.apply(record);
+    const { topics } = state.rules;
+    if (topics === before) return;
+    for (const topic of before) {
+      const readers = this.#byTopic.get(topic);
+      readers?.delete(state);
+      if (readers?.size === 0) this.#byTopic.delete(topic);
+    }
+    for (const topic of topics) {
+      const readers = this.#byTopic.get(topic) ?? new Set();
+      this.#byTopic.set(topic, readers.add(state));
+    }
+  }
+
+  /** The groups that read a topic. */
+  reading(topic: string): Iterable<GroupState> {
+    return this.#byTopic.get(topic) ?? [];
+  }
+
+  /** Whether some group still has to process a message. Retention must not erase it, but can send `expire` to the owner. */
+  isNeeded(topic: string, place: Place): boolean {
+    // Retention asks this for every message that it erases, and most topics have no groups.
+    return this.#byTopic.has(topic) && this.needing(topic, place).length > 0;
+  }
+
+  /** Returns the names of the groups that have to process a message. Dead letters are not included: they wait for an operator. */
+  needing(topic: string, place: Place): string[] {
+    return Array.from(this.reading(topic))
+      .filter((state) => !isDeadLetterTopic(state.group) && !state.isSettled(place))
+      .map(({ group }) => group);
+  }
+}

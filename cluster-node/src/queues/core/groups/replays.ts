@@ -1,0 +1,85 @@
+import { PlaceSet } from '../collections/place-set.ts';
+import { compareTokens, type LogRanges, noReplay, type Place, type Token } from '../records/records.ts';
+
+export interface Replay {
+  readonly token: Token;
+  /** Have to be settled once more. */
+  readonly places: PlaceSet;
+  /** Settled while this was the last replay. It counts for the earlier ones too. */
+  readonly settled: PlaceSet;
+}
+
+/** The replays of a group. A message that a replay includes is unsettled until a settlement names this replay or a later one. */
+export class Replays {
+  /** The latest first. Each has only what later ones do not include, so their number is limited by that of the unsettled messages. */
+  #all: Replay[] = [];
+  #unsettled: readonly LogRanges[] | undefined;
+
+  /** `noReplay` if there was none. */
+  get last(): Token {
+    return this.#all[0]?.token ?? noReplay;
+  }
+
+  add(token: Token, places: readonly LogRanges[]): void {
+    this.#replayOf(token)?.places.add(places);
+    this.#trim();
+  }
+
+  /** `token`: the last replay before the settlement. */
+  settle(token: Token, places: readonly LogRanges[]): void {
+    this.#replayOf(token)?.settled.add(places);
+  }
+
+  /** Whether a message has to be settled once more. */
+  isUnsettled(place: Place): boolean {
+    for (const { places, settled } of this.#all) {
+      if (settled.has(place)) return false;
+      if (places.has(place)) return true;
+    }
+    return false;
+  }
+
+  /** The places for which `isUnsettled` is true. */
+  unsettled(): readonly LogRanges[] {
+    if (this.#unsettled !== undefined) return this.#unsettled;
+    const [unsettled, settledSince] = [new PlaceSet(), new PlaceSet()];
+    for (const { places, settled } of this.#all) {
+      settledSince.add(settled.ranges());
+      unsettled.add(places.without(settledSince));
+    }
+    this.#unsettled = unsettled.ranges();
+    return this.#unsettled;
+  }
+
+  /** Whether a replay after `token` includes the message. */
+  includesAfter(place: Place, token: Token): boolean {
+    return this.#all.some((replay) => compareTokens(replay.token, token) > 0 && replay.places.has(place));
+  }
+
+  /** Those that still matter. */
+  all(): readonly Replay[] {
+    this.#trim();
+    return this.#all;
+  }
+
+  #replayOf(token: Token): Replay | undefined {
+    if (compareTokens(token, noReplay) === 0) return undefined;
+    this.#unsettled = undefined;
+    const known = this.#all.find((replay) => compareTokens(replay.token, token) === 0);
+    if (known !== undefined) return known;
+    const replay = { token, places: new PlaceSet(), settled: new PlaceSet() };
+    this.#all = [...this.#all, replay].sort((a, b) => compareTokens(b.token, a.token));
+    return replay;
+  }
+
+  /** Of the replays that include a message, only the latest matters. */
+  #trim(): void {
+    const later = new PlaceSet();
+    this.#all = this.#all.flatMap((replay, i) => {
+      const [places, settled] = [replay.places.without(later), replay.settled.without(later)];
+      later.add(places);
+      if (i > 0 && places.length + settled.length === 0) return [];
+      return [{ token: replay.token, places: new PlaceSet(places), settled: new PlaceSet(settled) }];
+    });
+  }
+}

@@ -1,0 +1,53 @@
+/** Requests about one job of a group, wherever it is in the backlog. */
+import type { Now } from '../../../replication/core/ports.ts';
+import { decide } from '../delivery/decision.ts';
+import type { QueueEvent } from '../events.ts';
+import type { GroupPorts } from '../group-ports.ts';
+import type { GroupQueue } from '../group-queue.ts';
+import type { Message } from '../message.ts';
+import type { GroupRecord } from '../records/records.ts';
+import { type JobResult, resultOf } from './job-result.ts';
+
+/**
+ * Settles a job as cancelled, with all its further runs. A worker that has it keeps its lease, and so its key, until it reports or the lease
+ * ends, but can neither extend it nor change the result.
+ */
+export function cancelJob(
+  { ports, waiting, inFlight }: GroupQueue,
+  { ticket, place }: Extract<QueueEvent, { type: 'cancel-job' }>,
+  now: Now,
+): void {
+  const { state, inherited, options, nextToken, effects } = ports;
+  const message = waiting.lookUp(place, now);
+  // Workers may have messages from an earlier owner that has not written that down.
+  const mayRun = message?.state === 'leased' || now.monotonicMs < inherited.endOf(options.leaseMs);
+  const respond = (): void => effects.emit({ type: 'job-cancelled', ticket, token: mayRun ? nextToken() : undefined });
+  if (message?.state === 'deciding') effects.refuse(ticket, 'not-confirmed');
+  else if (message === undefined || state.isSettled(place)) respond();
+  else {
+    inFlight.withdraw(message, cancellationRecords(ports, message, now), (confirmation) => {
+      if (confirmation === 'held') respond();
+      else effects.refuse(ticket, confirmation === 'lost' ? 'no-owner' : 'store-failed');
+    });
+  }
+}
+
+/** Leases one job, whatever it waits for. Responds without a delivery if it is settled or not of this group. */
+export function leaseJob(
+  queue: GroupQueue,
+  { ticket, place, call }: Extract<QueueEvent, { type: 'lease-job' }>,
+  now: Now,
+): void {
+  const { state, effects } = queue.ports;
+  const message = state.isSettled(place) ? undefined : queue.waiting.lookUp(place, now);
+  if (message === undefined) effects.emit({ type: 'leased', ticket, deliveries: [] });
+  else if (message.state === 'waiting') queue.deliverOutOfTurn(message, ticket, call, now);
+  else effects.refuse(ticket, message.state === 'leased' ? 'in-use' : 'not-confirmed');
+}
+
+function cancellationRecords(ports: GroupPorts, message: Message, now: Now): readonly (GroupRecord | JobResult)[] {
+  const { position, failures: attempts } = message;
+  const { records } = decide(ports, { gone: [message], done: [], failed: [] }, now);
+  if (ports.results.isErased(position)) return records;
+  return [resultOf(ports, position, { state: 'cancelled', attempts }), ...records];
+}

@@ -1,0 +1,47 @@
+import type { GroupState } from '../groups/group-state.ts';
+import type { Place, Token } from '../records/records.ts';
+
+/** How a job has ended. */
+export interface Ending {
+  readonly state: 'done' | 'dead' | 'cancelled';
+  /** Failed attempts. */
+  readonly attempts: number;
+  /** What its worker returned, as JSON. */
+  readonly value?: string | undefined;
+  /** Why it is dead, or why a job that is done lacks the value for which it asked. */
+  readonly reason?: string | undefined;
+}
+
+/** The ending of a job in the log. It is written before the job's settlement. Of several, the one with the latest token counts. */
+export interface JobResult extends Place, Ending {
+  readonly kind: 'result';
+  readonly group: string;
+  readonly token: Token;
+}
+
+/** Reads how jobs have ended from this node's disk. */
+export interface ResultReader {
+  isErased(job: Place): boolean;
+  /**
+   * Returns the results of a job, in any order; `damaged` while one of them cannot be read. It may return only the latest of `lastEpoch`, if that has one.
+   */
+  resultsOf(group: string, job: Place, lastEpoch?: number): readonly JobResult[] | 'damaged';
+  /** Searches for the dead letter of a job. Release 0.2.0 wrote no results. */
+  deadLetterOf(group: string, job: Place): Ending | undefined;
+}
+
+export interface ResultPorts {
+  readonly state: GroupState;
+  readonly results: ResultReader;
+  /** Returns a token that is later than all before. */
+  readonly nextToken: () => Token;
+}
+
+/** Returns a result that is later than all others of the job. */
+export function resultOf(
+  { state: { group }, nextToken }: Pick<ResultPorts, 'state' | 'nextToken'>,
+  { origin, seq }: Place,
+  { state, attempts, value, reason }: Ending,
+): JobResult {
+  return { kind: 'result', group, origin, seq, token: nextToken(), state, attempts, value, reason };
+}

@@ -1,0 +1,132 @@
+import type { Now } from '../../../replication/core/ports.ts';
+import { PlaceMap } from '../collections/place-map.ts';
+import type { Confirmed } from '../ownership/confirmations.ts';
+import { compareTokens, type GroupRecord, type Place } from '../records/records.ts';
+import type { WaitingReason } from '../waiting/waiting-reason.ts';
+import { type Ending, type JobResult, type ResultPorts, resultOf } from './job-result.ts';
+
+/** A job whose state is wanted. */
+export interface JobQuery extends Place {
+  /** Whether its message asks for a result. */
+  readonly keepsResult: boolean;
+  /** The message that is delivered in its place, if a repeated publish was stored twice. */
+  readonly original?: JobQuery | undefined;
+}
+
+export type JobState =
+  | Ending
+  | { readonly state: 'erased' }
+  | {
+      readonly state: 'open';
+      readonly attempts: number;
+      readonly reason?: string | undefined;
+      readonly why: WaitingReason;
+    };
+
+export interface JobStatePorts extends ResultPorts {
+  /** The epoch of this owner's claim. */
+  readonly epoch: number;
+  readonly explain: (job: Place, now: Now) => WaitingReason | undefined;
+  readonly write: (records: readonly (GroupRecord | JobResult)[]) => void;
+}
+
+/**
+ * How long the result of a settled job may take to arrive, in milliseconds. A checkpoint in one log can repeat a settlement of another one, and
+ * reach this node first.
+ */
+const arrivalMs = 10_000;
+/** Jobs for which that time is measured. Readers that give up leave theirs behind. */
+const maxAwaited = 100_000;
+const recording: JobState = { state: 'open', attempts: 0, why: { kind: 'recording' } };
+const unrecorded: Ending = {
+  state: 'done',
+  attempts: 0,
+  reason:
+    'No result was recorded: the group skipped the job, kept no results at that time, or ran on a node of release 0.2.0.',
+};
+
+/**
+ * Tells readers what has become of the jobs in a slot, for as long as this node owns it.
+ *
+ * Two owners in succession can each write a result for one job, and the first can arrive at any later time. So, as in Paxos, an owner shows only a
+ * result that a majority of the voters has under its own epoch. If the latest one is older, it writes that once more. Every later owner starts with
+ * this result as the latest, and all readers get the same.
+ */
+export class JobStates {
+  /** For each job with results that a majority does not have yet, the last write of one. */
+  readonly #unconfirmed = new PlaceMap<Confirmed[]>();
+  /** Monotonic time at which a settled job was first found without its result. */
+  #awaitedSinceMs = new PlaceMap<number>();
+
+  /** Call this for every write about a group. Returns what has to be called with its confirmation instead of `confirmed`. */
+  writing(records: readonly (GroupRecord | JobResult)[], confirmed: Confirmed): Confirmed {
+    const results = records.filter((record) => record.kind === 'result');
+    if (results.length === 0) return confirmed;
+    const readers: Confirmed[] = [];
+    for (const result of results) this.#unconfirmed.set(result, readers);
+    return (confirmation, now) => {
+      for (const result of results) if (this.#unconfirmed.get(result) === readers) this.#unconfirmed.delete(result);
+      confirmed(confirmation, now);
+      for (const reader of readers) reader(confirmation, now);
+    };
+  }
+
+  /** Responds once, after the confirmation of a result that is being written. Jobs whose state is still not certain wait for `recording`. */
+  read(
+    ports: JobStatePorts,
+    jobs: readonly JobQuery[],
+    now: Now,
+    respond: (states: readonly JobState[] | undefined) => void,
+  ): void {
+    const restated: JobResult[] = [];
+    const states = jobs.map((job) => this.#stateOf(ports, job, now, restated));
+    if (restated.length > 0) ports.write([...restated, settlementOf(ports, restated)]);
+    const readers = jobs.map((job) => this.#unconfirmed.get(job)).findLast((write) => write !== undefined);
+    if (readers === undefined) respond(states);
+    else {
+      readers.push((confirmation, then) =>
+        respond(confirmation === 'held' ? jobs.map((job) => this.#stateOf(ports, job, then, [])) : undefined),
+      );
+    }
+  }
+
+  /** Adds a result to `restated` if it has to be written before it can be shown. */
+  #stateOf(ports: JobStatePorts, job: JobQuery, now: Now, restated: JobResult[]): JobState {
+    const { state } = ports;
+    if (ports.results.isErased(job)) return { state: 'erased' };
+    if (this.#unconfirmed.has(job)) return recording;
+    const why = state.isSettled(job) ? undefined : (ports.explain(job, now) ?? { kind: 'backlog' as const });
+    const isDelivered = why?.kind === 'in-flight' || why?.kind === 'recording';
+    if (why !== undefined && (job.original === undefined || isDelivered)) {
+      const { attempts = 0, reason } = state.failure(job) ?? {};
+      return { state: 'open', attempts, reason: reason || undefined, why };
+    }
+    const results = ports.results.resultsOf(state.group, job, ports.epoch);
+    if (results === 'damaged') return recording;
+    const latest = results.toSorted((a, b) => compareTokens(a.token, b.token)).at(-1);
+    if (latest?.token.epoch === ports.epoch) return latest;
+    const isAsked = job.keepsResult || state.rules.keepsResults === true;
+    const found =
+      latest ??
+      (job.original && this.#stateOf(ports, job.original, now, restated)) ??
+      ports.results.deadLetterOf(state.group, job) ??
+      (isAsked ? this.#awaited(job, now) : { state: 'done', attempts: 0 });
+    if (found.state === 'open' || found.state === 'erased' || (latest === undefined && !isAsked)) return found;
+    this.#awaitedSinceMs.delete(job);
+    restated.push(resultOf(ports, job, found));
+    return recording;
+  }
+
+  #awaited(job: Place, { monotonicMs }: Now): JobState {
+    if (this.#awaitedSinceMs.size >= maxAwaited) this.#awaitedSinceMs = new PlaceMap();
+    const sinceMs = this.#awaitedSinceMs.get(job) ?? monotonicMs;
+    this.#awaitedSinceMs.set(job, sinceMs);
+    return monotonicMs < sinceMs + arrivalMs ? recording : unrecorded;
+  }
+}
+
+/** The first settlement may have reached as few voters as its result. The next owner would then run the job again. */
+function settlementOf({ state: { group, replay } }: JobStatePorts, jobs: readonly Place[]): GroupRecord {
+  const settled = jobs.map(({ origin, seq }) => ({ origin, ranges: [[seq, seq + 1] as const] }));
+  return { kind: 'settle', group, replay, settled };
+}

@@ -1,0 +1,345 @@
+import { covers, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import type { Random } from '@grapevine/shared/ports/random.ts';
+import { clockTolerance } from '../clock-tolerance.ts';
+import { type Claim, compareClaims } from '../records/records.ts';
+import type { ClaimBoard } from './claim-board.ts';
+import { preferredSlots } from './slots.ts';
+import { majorityOf, noteVector, type VoteRequest, type VoteResponse, type Voter } from './voter.ts';
+import { VoterLag } from './voter-lag.ts';
+
+export interface OwnershipOptions {
+  readonly name: string;
+  readonly origin: string;
+  readonly boot: number;
+  /** Names of the nodes that decide who owns a slot. */
+  readonly voters: readonly string[];
+  /** How long the agreement of a voter lasts, in milliseconds from the request. */
+  readonly voteMs: number;
+}
+
+export interface OwnershipPorts {
+  readonly board: ClaimBoard;
+  readonly voter: Voter;
+  /** What this node has on its disk and has applied. */
+  readonly applied: Vector;
+  readonly random: Random;
+  /** Whether responses about this slot wait for records that too few voters have. */
+  readonly isConfirming: (slot: number) => boolean;
+}
+
+export type OwnershipEffect =
+  | { readonly type: 'claim'; readonly claims: readonly Claim[] }
+  /** The slot's groups deliver from now on. */
+  | { readonly type: 'start'; readonly claim: Claim }
+  /** They deliver nothing any more. */
+  | { readonly type: 'stop'; readonly slot: number; readonly releaseTo: Claim | undefined }
+  | { readonly type: 'ask'; readonly voters: readonly string[]; readonly request: VoteRequest };
+
+/**
+ * - `writing`: the claim is not yet on this node's disk.
+ * - `claiming`: it is not yet known to a majority.
+ * - `waiting`: the previous owner may still have its right.
+ * - `sampling`: this node fetches what a majority has.
+ * - `active`: it delivers while it has the right.
+ * - `releasing`: it delivers nothing any more, but responses are still due.
+ */
+type TenureState = 'writing' | 'claiming' | 'waiting' | 'sampling' | 'active' | 'releasing';
+
+/** This process's claim to a slot, and what came of it. */
+interface Tenure {
+  readonly claim: Claim;
+  readonly claimedMs: number;
+  state: TenureState;
+  /** For each voter, the time of the last request to which it agreed. */
+  readonly agreedMs: Map<string, number>;
+  /** When a majority had agreed for the first time. */
+  majorityMs: number | undefined;
+  rightUntilMs: number;
+  samplingMs: number;
+  readonly samples: Map<string, Vector>;
+}
+
+/** Voters are asked this many times while an agreement lasts, so that a few lost datagrams do no harm. */
+const requestsPerVote = 5;
+/**
+ * Time until voters are asked once more about a new claim, in milliseconds; each further time, it doubles. The claim may reach them just
+ * after the first request, and workers of a new group wait for it.
+ */
+const firstPauseMs = 10;
+/**
+ * The time between claims of a slot doubles this many times while they lead to nothing, because each stays in the log: to half a minute on average.
+ * More would save little, and a cluster that has healed could wait longer for an owner.
+ */
+const maxDoublings = 4;
+
+/**
+ * Decides which slots this node owns. At any time at most one node delivers for a slot:
+ *
+ * 1. Claims are records in the log, and only the highest counts.
+ * 2. A voter agrees only to the highest claim on its disk.
+ * 3. After the first majority, a claimant waits until the right of every earlier owner has lapsed, unless the owner
+ *    released the slot to it. Then it fetches everything that a majority has, which includes every confirmed settlement.
+ * 4. It delivers only while a majority agreed to requests that it sent within `voteMs`.
+ */
+export class Ownership {
+  readonly #options: OwnershipOptions;
+  readonly #ports: OwnershipPorts;
+  readonly #tenures = new Map<number, Tenure>();
+  readonly #nextClaimMs = new Map<number, number>();
+  /**
+   * Slots that this node has given up, with the time until which it leaves them to the other node. That one may just have started: a claim
+   * against it would void the release, and the next owner would have to wait as after a crash.
+   */
+  readonly #yieldedUntilMs = new Map<number, number>();
+  /** The voters that can own slots. */
+  #available: readonly string[] = [];
+  readonly #lag: VoterLag;
+  /** Whether this node lacks much of what a majority has. A claim would then stop the owner long before this node could start. */
+  #isBehind = false;
+  /** For each slot, the claims since this node last owned it. */
+  readonly #vainClaims = new Map<number, number>();
+  /** Requests without a response from every voter, by id. */
+  readonly #requests = new Map<number, { readonly sentMs: number; readonly tenures: ReadonlyMap<number, Tenure> }>();
+  #requestId = 0;
+  #nextAskMs = 0;
+  /** Time between two requests while a claim is being decided. */
+  #pauseMs = firstPauseMs;
+  #wakeAtMs = 0;
+  /** Whether any event can lead to the next step of a claim or of this voter's recovery. */
+  #isChanging = true;
+  /** Slots that this node should own, considering which nodes are available. */
+  #preferred: readonly number[] = [];
+  /** Slots without an owner that this node needs. */
+  readonly #requested = new Set<number>();
+  #hasQuorum = false;
+  #effects: OwnershipEffect[] = [];
+
+  constructor(options: OwnershipOptions, ports: OwnershipPorts) {
+    this.#options = options;
+    this.#ports = ports;
+    this.#lag = new VoterLag(ports.applied);
+  }
+
+  /** The nodes that can own slots. Without a majority of the voters among them, claims would be useless. */
+  useNodes(available: readonly string[]): void {
+    const { name, voters } = this.#options;
+    const votes = voters.filter((voter) => available.includes(voter));
+    if (votes.join() !== this.#available.join()) this.#yieldedUntilMs.clear();
+    this.#available = votes;
+    this.#hasQuorum = votes.length >= majorityOf(voters.length) && available.includes(name);
+    this.#preferred = this.#hasQuorum ? preferredSlots(name, available) : [];
+  }
+
+  /** Whether this node can deliver messages of a slot at this moment. */
+  mayDeliver(slot: number, nowMs: number): boolean {
+    const tenure = this.#tenures.get(slot);
+    return tenure?.state === 'active' && nowMs < tenure.rightUntilMs && this.#ports.board.isHighest(tenure.claim);
+  }
+
+  /** Whether no later owner can have started yet. Only then can this node confirm a settlement. */
+  mayConfirm(slot: number, nowMs: number): boolean {
+    const tenure = this.#tenures.get(slot);
+    const isStarted = tenure?.state === 'active' || tenure?.state === 'releasing';
+    return isStarted && nowMs < tenure.rightUntilMs;
+  }
+
+  /**
+   * This node needs an owner for the slot. Slots that nobody has used have none, so that clusters without queues neither write claims
+   * nor ask for votes.
+   */
+  request(slot: number): void {
+    if (this.#hasQuorum && this.#ports.board.highest(slot) === undefined) this.#requested.add(slot);
+  }
+
+  respond(voter: string, response: VoteResponse, nowMs: number): void {
+    this.#ports.voter.learn(voter, response);
+    this.#lag.report(voter, response.vector, nowMs);
+    const request = this.#requests.get(response.requestId);
+    if (request === undefined || !this.#options.voters.includes(voter)) return;
+    for (const slot of response.agreed) {
+      const tenure = request.tenures.get(slot);
+      if (tenure === undefined || tenure !== this.#tenures.get(slot)) continue;
+      this.#agreed(tenure, voter, request.sentMs, nowMs);
+      const isSample = tenure.state === 'sampling' && request.sentMs >= tenure.samplingMs;
+      if (isSample) noteVector(tenure.samples, voter, response.vector);
+    }
+  }
+
+  /**
+   * Whether `advance` has to be called, although neither claims nor available nodes have changed. In a quiet cluster, this is rarely
+   * the case, so ownership adds nothing to the cost of a message.
+   */
+  isDue(nowMs: number): boolean {
+    return this.#isChanging || this.#requested.size > 0 || nowMs >= this.#wakeAtMs;
+  }
+
+  /** Continues with what has changed. Returns the effects to carry out, in order. */
+  advance(nowMs: number): OwnershipEffect[] {
+    this.#ports.voter.review();
+    const level = this.#available.filter((voter) => !this.#lag.isBehind(voter));
+    this.#isBehind = this.#hasQuorum && level.length < majorityOf(this.#options.voters.length);
+    do {
+      for (const tenure of this.#tenures.values()) this.#review(tenure, nowMs);
+      this.#claim(nowMs);
+      // This node's own vote can lead to the next step immediately.
+    } while (this.#ask(nowMs));
+    this.#wakeAtMs = this.#nextWakeMs();
+    const isActive = [...this.#tenures.values()].every(({ state }) => state === 'active');
+    this.#isChanging = !isActive || this.#ports.voter.isRecovering || this.#isBehind;
+    const effects = this.#effects;
+    this.#effects = [];
+    return effects;
+  }
+
+  /** The time of the next `advance`, if nothing happens before. */
+  get wakeAtMs(): number {
+    return this.#wakeAtMs;
+  }
+
+  #nextWakeMs(): number {
+    let atMs = this.#isAsking ? this.#nextAskMs : Number.POSITIVE_INFINITY;
+    for (const { state, majorityMs } of this.#tenures.values()) {
+      if (state === 'waiting') atMs = Math.min(atMs, (majorityMs ?? 0) + this.#waitMs);
+    }
+    for (const slot of this.#wanted()) atMs = Math.min(atMs, this.#claimableMs(slot));
+    return atMs;
+  }
+
+  /** Slots that this node should claim. */
+  #wanted(): number[] {
+    const preferred = this.#isBehind ? [] : this.#preferred;
+    const used = preferred.filter((slot) => this.#ports.board.highest(slot) !== undefined);
+    return [...used, ...this.#requested].filter((slot) => !this.#tenures.has(slot));
+  }
+
+  /** The earliest time of the next claim to a slot. */
+  #claimableMs(slot: number): number {
+    return Math.max(this.#nextClaimMs.get(slot) ?? 0, this.#yieldedUntilMs.get(slot) ?? 0);
+  }
+
+  get #isAsking(): boolean {
+    return this.#tenures.size > 0 || this.#ports.voter.isRecovering || this.#isBehind;
+  }
+
+  /** Longer than any agreement from before the first majority can last, even on a slow clock. */
+  get #waitMs(): number {
+    return this.#options.voteMs * clockTolerance;
+  }
+
+  #agreed(tenure: Tenure, voter: string, sentMs: number, nowMs: number): void {
+    const { voters, voteMs } = this.#options;
+    tenure.agreedMs.set(voter, Math.max(sentMs, tenure.agreedMs.get(voter) ?? 0));
+    const newestFirst = [...tenure.agreedMs.values()].sort((a, b) => b - a);
+    const majoritySentMs = newestFirst[majorityOf(voters.length) - 1];
+    if (majoritySentMs === undefined) return;
+    tenure.majorityMs ??= nowMs;
+    tenure.rightUntilMs = majoritySentMs + voteMs;
+  }
+
+  #review(tenure: Tenure, nowMs: number): void {
+    const { claim, state } = tenure;
+    const { board } = this.#ports;
+    const highest = board.highest(claim.slot);
+    if (highest !== undefined && compareClaims(highest, claim) > 0) {
+      this.#giveWay(tenure, highest, nowMs);
+    } else if (state !== 'active' && board.isHighest(claim) && board.isTied(claim.slot)) {
+      // Tokens begin with the epoch, so the next owner needs one that no owner before it can have had.
+      this.#tenures.delete(claim.slot);
+      this.#nextClaimMs.delete(claim.slot);
+    } else if (state === 'writing' && board.isHighest(claim)) {
+      tenure.state = 'claiming';
+      this.#askNow(nowMs);
+    } else if (state === 'writing' && nowMs >= tenure.claimedMs + this.#options.voteMs) {
+      // The disk has refused the claim, or is slow. It stays until the same one can be made again, so that whichever is written first counts.
+      if (nowMs >= this.#claimableMs(claim.slot)) this.#tenures.delete(claim.slot);
+    } else if (state === 'claiming' && tenure.majorityMs !== undefined) {
+      tenure.state = 'waiting';
+      this.#review(tenure, nowMs);
+    } else if (state === 'waiting') {
+      // With epoch 1, there was no owner before: a majority would know its claim, and the two would be tied.
+      const isFree = claim.epoch === 1 || board.releaseTo(claim) !== undefined;
+      if (!isFree && nowMs < (tenure.majorityMs ?? nowMs) + this.#waitMs) return;
+      tenure.state = 'sampling';
+      tenure.samplingMs = nowMs;
+      this.#askNow(nowMs);
+    } else if (state === 'sampling' && this.#hasMajorityOfData(tenure)) {
+      tenure.state = 'active';
+      this.#vainClaims.delete(claim.slot);
+      this.#effects.push({ type: 'start', claim });
+    }
+  }
+
+  #hasMajorityOfData({ claim, samples }: Tenure): boolean {
+    const { applied, voter } = this.#ports;
+    const covered = [...samples.values()].filter((vector) => covers(applied, vector)).length;
+    return covered + (voter.agreesTo(claim) ? 1 : 0) >= majorityOf(this.#options.voters.length);
+  }
+
+  /** Another node has a higher claim. An owner that still has its right can tell it not to wait. */
+  #giveWay(tenure: Tenure, to: Claim, nowMs: number): void {
+    const { slot } = tenure.claim;
+    const wasActive = tenure.state === 'active' || tenure.state === 'releasing';
+    const hasRight = wasActive && nowMs < tenure.rightUntilMs;
+    // What was confirmed before the release is on the disks of a majority, from which the next owner fetches it.
+    if (hasRight && this.#ports.isConfirming(slot)) {
+      tenure.state = 'releasing';
+      return;
+    }
+    this.#tenures.delete(slot);
+    if (hasRight) this.#yieldedUntilMs.set(slot, nowMs + this.#options.voteMs);
+    if (wasActive) this.#effects.push({ type: 'stop', slot, releaseTo: hasRight ? to : undefined });
+  }
+
+  #claim(nowMs: number): void {
+    const { origin, boot, voteMs } = this.#options;
+    const { board, random } = this.#ports;
+    const claims: Claim[] = [];
+    for (const slot of this.#wanted()) {
+      if (nowMs < this.#claimableMs(slot)) continue;
+      const claim = { slot, epoch: (board.highest(slot)?.epoch ?? 0) + 1, origin, boot };
+      // Nodes that disagree about who is available would otherwise take the slot from each other continuously.
+      const vainClaims = this.#vainClaims.get(slot) ?? 0;
+      this.#nextClaimMs.set(slot, nowMs + voteMs * (0.5 + random.float()) * 2 ** Math.min(vainClaims, maxDoublings));
+      this.#vainClaims.set(slot, vainClaims + 1);
+      this.#tenures.set(slot, {
+        claim,
+        claimedMs: nowMs,
+        state: 'writing',
+        agreedMs: new Map(),
+        majorityMs: undefined,
+        rightUntilMs: 0,
+        samplingMs: 0,
+        samples: new Map(),
+      });
+      claims.push(claim);
+    }
+    this.#requested.clear();
+    if (claims.length > 0) this.#effects.push({ type: 'claim', claims });
+  }
+
+  #askNow(nowMs: number): void {
+    this.#nextAskMs = nowMs;
+    this.#pauseMs = firstPauseMs;
+  }
+
+  /** Asks for votes if it is time. Returns whether it did. */
+  #ask(nowMs: number): boolean {
+    if (nowMs < this.#nextAskMs || !this.#isAsking) return false;
+    const { name, voters, voteMs } = this.#options;
+    const usualMs = voteMs / requestsPerVote;
+    const isDeciding = [...this.#tenures.values()].some(({ state }) => state === 'claiming' || state === 'sampling');
+    this.#nextAskMs = nowMs + (isDeciding ? Math.min(this.#pauseMs, usualMs) : usualMs);
+    this.#pauseMs *= 2;
+    for (const [id, { sentMs }] of this.#requests) if (sentMs < nowMs - voteMs) this.#requests.delete(id);
+    const tenures = new Map([...this.#tenures].filter(([, { claim }]) => this.#ports.board.isHighest(claim)));
+    for (const tenure of tenures.values()) {
+      if (this.#ports.voter.agreesTo(tenure.claim)) this.#agreed(tenure, name, nowMs, nowMs);
+    }
+    const requestId = ++this.#requestId;
+    this.#requests.set(requestId, { sentMs: nowMs, tenures });
+    const claims = Array.from(tenures.values(), ({ claim }) => claim);
+    const others = voters.filter((voter) => voter !== name);
+    if (others.length > 0) this.#effects.push({ type: 'ask', voters: others, request: { requestId, claims } });
+    return true;
+  }
+}

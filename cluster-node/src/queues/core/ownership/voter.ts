@@ -1,0 +1,96 @@
+import { covers, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import type { Claim } from '../records/records.ts';
+import type { ClaimBoard } from './claim-board.ts';
+
+/** A claimant asks each voter about all its claims at once. Without claims, the request only asks for the vector. */
+export interface VoteRequest {
+  readonly requestId: number;
+  readonly claims: readonly Claim[];
+}
+
+export interface VoteResponse {
+  readonly requestId: number;
+  /** Slots for which the claim in the request is the highest on the voter's disk. */
+  readonly agreed: readonly number[];
+  /** What the voter had on its disk when it responded. */
+  readonly vector: Vector;
+  /** Whether the voter abstains, because it lost data that it may have voted on. */
+  readonly isRecovering: boolean;
+}
+
+/** More than half of the voters, so that any two majorities have a voter in common. */
+export function majorityOf(voters: number): number {
+  return Math.floor(voters / 2) + 1;
+}
+
+/** The vote of this node. Voters are known by name, so a node that lost its disk is still the same voter. */
+export class Voter {
+  readonly #name: string;
+  readonly #voters: readonly string[];
+  readonly #board: ClaimBoard;
+  readonly #applied: Vector;
+  /** The vectors that other voters reported since the loss. Undefined unless this voter is recovering. */
+  #required: Map<string, Vector> | undefined;
+  /** Other voters that are recovering too. */
+  readonly #alsoRecovering = new Set<string>();
+
+  /** `hasLostData`: whether the disk was lost or restored from a backup since this voter's last vote. */
+  constructor(name: string, voters: readonly string[], hasLostData: boolean, board: ClaimBoard, applied: Vector) {
+    this.#name = name;
+    this.#voters = voters;
+    this.#board = board;
+    this.#applied = applied;
+    this.#required = hasLostData && voters.includes(name) && voters.length > 1 ? new Map() : undefined;
+  }
+
+  get isRecovering(): boolean {
+    return this.#required !== undefined;
+  }
+
+  agreesTo(claim: Claim): boolean {
+    return !this.isRecovering && this.#voters.includes(this.#name) && this.#board.isHighest(claim);
+  }
+
+  respond({ requestId, claims }: VoteRequest): VoteResponse {
+    return {
+      requestId,
+      agreed: claims.filter((claim) => this.agreesTo(claim)).map(({ slot }) => slot),
+      vector: new Map(this.#applied),
+      isRecovering: this.isRecovering,
+    };
+  }
+
+  /**
+   * Records the response of another voter. Every claim and every settlement that this voter helped to decide is also
+   * on the disks of the rest of that majority, and any majority of the other voters includes one of them.
+   */
+  learn(voter: string, { vector, isRecovering }: VoteResponse): void {
+    if (this.#required === undefined || voter === this.#name || !this.#voters.includes(voter)) return;
+    // What it had before the end of its recovery is too little.
+    if (this.#alsoRecovering.delete(voter) && !isRecovering) this.#required.delete(voter);
+    if (isRecovering) this.#alsoRecovering.add(voter);
+    noteVector(this.#required, voter, vector);
+  }
+
+  /**
+   * Ends the recovery when this node has everything that a majority of the other voters had, or when the cluster is new: then a majority
+   * has nothing reliable to remember, and this node has everything that any voter had.
+   */
+  review(): void {
+    if (this.#required === undefined) return;
+    const others = this.#voters.length - 1;
+    const covered = [...this.#required].filter(([, vector]) => covers(this.#applied, vector));
+    const reliable = covered.filter(([voter]) => !this.#alsoRecovering.has(voter));
+    const isNew = this.#alsoRecovering.size + 1 >= majorityOf(this.#voters.length) && covered.length === others;
+    if (reliable.length >= majorityOf(others) || isNew) this.#required = undefined;
+  }
+}
+
+/**
+ * Records what a voter has. The first vector stays, because later ones contain ever more that has to be fetched; unless the
+ * voter has lost some of it, which then may exist nowhere.
+ */
+export function noteVector(vectors: Map<string, Vector>, voter: string, vector: Vector): void {
+  const first = vectors.get(voter);
+  if (first === undefined || !covers(vector, first)) vectors.set(voter, vector);
+}

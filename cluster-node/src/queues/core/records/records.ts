@@ -1,0 +1,160 @@
+import type { MessageFilter } from '@grapevine/shared/contracts/messages/message-filter.ts';
+import type { Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import type { RateLimit } from '@grapevine/shared/contracts/queues/queue-api.ts';
+import type { Range } from '../collections/range-set.ts';
+
+/** The position of a message. */
+export interface Place {
+  readonly origin: string;
+  readonly seq: number;
+}
+
+/** A process claims the groups of a slot. Of all claims for a slot, only the highest counts: see `compareClaims`. */
+export interface Claim {
+  readonly slot: number;
+  /** One more than that of the highest claim that its writer knew. */
+  readonly epoch: number;
+  readonly origin: string;
+  /** The boot epoch of the process. The next process of the same node has to claim again, because leases are in memory. */
+  readonly boot: number;
+}
+
+/** Identifies a delivery. Later deliveries of a group have higher tokens, so a resource can refuse earlier workers. */
+export interface Token {
+  /** The epoch of the claim under which the message was delivered. */
+  readonly epoch: number;
+  /** Counts the deliveries of that owner. */
+  readonly counter: number;
+}
+
+/** How a group delivers. */
+export interface GroupRules {
+  /** None: the group was removed. */
+  readonly topics: readonly string[];
+  /** Other messages of the topics are settled without a worker. In the form of `normalFilter`. */
+  readonly filter?: MessageFilter | undefined;
+  /** Whether messages with the same key are delivered in order, one at a time. */
+  readonly isOrdered: boolean;
+  /** Whether keys count without their authors, so that `~ada~A1` and `~bob~A1` are one. Only with `isOrdered`. */
+  readonly isOrderedAcrossAuthors?: boolean | undefined;
+  /** After this many failed attempts, a message moves to the dead-letter topic. */
+  readonly maxAttempts: number;
+  /** Messages that workers can have at the same time. */
+  readonly maxInFlight: number;
+  /** Deliveries to all workers together. */
+  readonly rateLimit?: RateLimit | undefined;
+  /** With so many unsettled messages, nodes refuse new ones. */
+  readonly maxDepth?: number | undefined;
+  /** Whether the results of all jobs are kept, also of those that do not ask for it. */
+  readonly keepsResults?: boolean | undefined;
+  /** Whether messages stay where they are until the group continues. */
+  readonly isPaused: boolean;
+}
+
+/** A message that failed, or that is repeated. */
+export interface Failure extends Place {
+  /** The run that failed: its wall-clock time. 0 if the message was delivered immediately. */
+  readonly runMs: number;
+  /** Failed attempts so far. */
+  readonly attempts: number;
+  /** Wall-clock time of the next attempt. */
+  readonly retryAtMs: number;
+  readonly reason: string;
+}
+
+/**
+ * A lease that the next owner has to respect. It contains durations, because the clocks of two nodes can differ by more than
+ * a lease lasts.
+ */
+export interface Hold extends Place {
+  readonly token: Token;
+  /** The run, as in `Failure`. */
+  readonly runMs: number;
+  /** The number of this attempt, from 1. */
+  readonly attempt: number;
+  /** For how long the worker had the message when this was written. */
+  readonly heldMs: number;
+  /** How long the lease still lasted then; 0 if the worker has released the message. */
+  readonly leaseMs: number;
+}
+
+/** One delivery of a message. */
+export interface Delivered extends Place {
+  readonly token: Token;
+}
+
+/** An owner is about to change a group, or a majority of the voters has all records of that change. See `ChangeWriter`. */
+export interface ChangeMark {
+  readonly kind: 'change';
+  readonly group: string;
+  readonly token: Token;
+  readonly hasEnded: boolean;
+}
+
+/** Leases that a crashed owner may have granted without writing them down. */
+export interface UnknownLeases {
+  /** Covers their messages. */
+  readonly messages: Vector;
+  /** How long they could still last when this was written. */
+  readonly leaseMs: number;
+}
+
+/** The owner has stopped, so `to` need not wait until the owner's right has lapsed. All leases are written down, except `unknown`. */
+export interface Release {
+  readonly kind: 'release';
+  readonly to: Claim;
+  readonly unknown?: UnknownLeases;
+}
+
+/** Ranges of one log, for example those in which every message of the group is settled. They also cover entries that do not concern the group. */
+export interface LogRanges {
+  readonly origin: string;
+  readonly ranges: readonly Range[];
+}
+
+/** Records about single messages name the last replay that their writer knew; `noReplay` if there was none. */
+export const noReplay: Token = { epoch: 0, counter: 0 };
+
+/** A record about one group. */
+export type GroupRecord =
+  | { readonly kind: 'define'; readonly group: string; readonly token: Token; readonly rules: GroupRules }
+  | {
+      readonly kind: 'settle';
+      readonly group: string;
+      readonly replay: Token;
+      readonly settled: readonly LogRanges[];
+    }
+  | { readonly kind: 'retry'; readonly group: string; readonly replay: Token; readonly failures: readonly Failure[] }
+  | { readonly kind: 'hold'; readonly group: string; readonly replay: Token; readonly holds: readonly Hold[] }
+  /** The call of a BFF that asked for these deliveries, so that the next owner can take them back if the response was lost. */
+  | { readonly kind: 'call'; readonly group: string; readonly call: string; readonly deliveries: readonly Delivered[] }
+  /** Everything in `places` has to be settled once more. Only settlements that name this replay or a later one count for it. */
+  | { readonly kind: 'replay'; readonly group: string; readonly token: Token; readonly places: readonly LogRanges[] }
+  /** A majority of the voters has written down once more what the records before these positions say, so those are obsolete. */
+  | { readonly kind: 'checkpoint'; readonly group: string; readonly replaces: Vector };
+
+/** The entries of the internal topic. Nodes reach the same state in whatever order they receive them. */
+export type QueueRecord =
+  | { readonly kind: 'claim'; readonly claim: Claim }
+  /** Every lease in an ordered group that was granted under this claim is written down or has ended. */
+  | { readonly kind: 'accounted'; readonly claim: Claim }
+  | Release
+  | ChangeMark
+  | GroupRecord;
+
+/** A record and its position. */
+export interface PlacedRecord extends Place {
+  readonly record: QueueRecord;
+}
+
+/** Positive when `a` is higher. */
+export function compareClaims(a: Claim, b: Claim): number {
+  if (a.epoch !== b.epoch) return a.epoch - b.epoch;
+  if (a.origin !== b.origin) return a.origin < b.origin ? -1 : 1;
+  return a.boot - b.boot;
+}
+
+/** Positive when `a` is later. */
+export function compareTokens(a: Token, b: Token): number {
+  return a.epoch - b.epoch || a.counter - b.counter;
+}

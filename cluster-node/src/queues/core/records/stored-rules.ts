@@ -1,0 +1,77 @@
+/**
+ * How a definition stores the rules that release 0.2.0 lacks. That release ignores records with further fields, and would then settle the group's
+ * messages by other rules. So they take the form of further topics, which never have messages, and which its nodes repeat in their checkpoints. A
+ * group with a filter or a rate limit is also stored as paused: such a node delivers nothing of it, and keeps its messages from retention.
+ *
+ * A node of release 0.3.0 would order a group by author and key, whatever else is stored. So a group that is ordered
+ * across authors is stored with room for no job in flight, and such a node delivers nothing of it. That number also
+ * marks the setting, because it survives when such a node writes the definition again.
+ */
+import { limits } from '@grapevine/shared/contracts/limits.ts';
+import { messageFilterSchema } from '@grapevine/shared/contracts/messages/message-filter.ts';
+import { rateLimitSchema } from '@grapevine/shared/contracts/queues/queue-api.ts';
+import { fromHex, toHex } from '@grapevine/shared/encoding/bytes.ts';
+import { z } from 'zod';
+import type { GroupRules } from './records.ts';
+
+export type StoredRules = Pick<GroupRules, 'topics' | 'isOrdered' | 'maxAttempts' | 'maxInFlight' | 'isPaused'>;
+
+/** Followed by a part of the JSON of `addedRulesSchema`, as hexadecimal UTF-8. */
+const prefix = '.grapevine/rules/';
+/** Bytes in one part, so that it is a valid topic name. */
+const partBytes = 90;
+
+/** The stored `maxInFlight` of a group that is ordered across authors. No request can choose it. */
+const noRoom = 0;
+
+const addedRulesSchema = z.object({
+  filter: messageFilterSchema.optional(),
+  rateLimit: rateLimitSchema.optional(),
+  maxDepth: z.int().optional(),
+  keepsResults: z.boolean().optional(),
+  /** The true value, if the group is stored as paused. */
+  isPaused: z.boolean().exactOptional(),
+  /** The true value, if the group is stored with `noRoom`. */
+  maxInFlight: z.int().exactOptional(),
+});
+
+export function toStoredRules(all: GroupRules): StoredRules {
+  const { filter, rateLimit, maxDepth, keepsResults, isOrderedAcrossAuthors = false, ...rules } = all;
+  const mustPause = filter !== undefined || rateLimit !== undefined;
+  const isPaused = mustPause ? rules.isPaused : undefined;
+  const maxInFlight = isOrderedAcrossAuthors ? rules.maxInFlight : undefined;
+  const added = JSON.stringify({ filter, rateLimit, maxDepth, keepsResults, isPaused, maxInFlight });
+  if (added === '{}') return rules;
+  const bytes = new TextEncoder().encode(added);
+  const topics = [...rules.topics];
+  for (let at = 0; at < bytes.length; at += partBytes) topics.push(prefix + toHex(bytes.subarray(at, at + partBytes)));
+  return {
+    ...rules,
+    topics,
+    isPaused: mustPause || rules.isPaused,
+    ...(isOrderedAcrossAuthors && { maxInFlight: noRoom }),
+  };
+}
+
+export function fromStoredRules(stored: StoredRules): GroupRules {
+  if (stored.maxInFlight !== noRoom) return withAddedRules(stored);
+  // A node of release 0.3.0 drops the true `maxInFlight` when it writes the definition again.
+  return withAddedRules({
+    ...stored,
+    maxInFlight: limits.inFlight,
+    isOrderedAcrossAuthors: stored.isOrdered || undefined,
+  });
+}
+
+/** A group whose added rules cannot be read stays as it is stored. */
+function withAddedRules(stored: GroupRules): GroupRules {
+  const parts = stored.topics.filter((topic) => topic.startsWith(prefix));
+  if (parts.length === 0) return stored;
+  try {
+    const bytes = fromHex(parts.map((part) => part.slice(prefix.length)).join(''));
+    const topics = stored.topics.filter((topic) => !topic.startsWith(prefix));
+    return { ...stored, topics, ...addedRulesSchema.parse(JSON.parse(new TextDecoder().decode(bytes))) };
+  } catch {
+    return stored;
+  }
+}

@@ -1,0 +1,312 @@
+import { covers, type Vector } from '@grapevine/shared/contracts/positions/consistency-token.ts';
+import type { Now } from '../../../replication/core/ports.ts';
+import { PlaceMap } from '../collections/place-map.ts';
+import type { GroupState } from '../groups/group-state.ts';
+import { keyInGroup } from '../groups/key-in-group.ts';
+import { isEarlier, type Lane, type Message, type MessageReader, type Position } from '../message.ts';
+import type { Place } from '../records/records.ts';
+import { KeyOverflow, type KeyProgress } from './key-overflow.ts';
+import { Schedule } from './schedule.ts';
+
+/**
+ * Messages of one lane in memory, besides postponed ones. It is several times the number that can be in flight, because messages also wait for
+ * others with their key. At about 300 bytes each, a group takes 5 MB.
+ */
+const laneSize = 4_096;
+/**
+ * Messages that can wait for a later time without taking the place of others. Every node keeps their failures in memory, and every checkpoint
+ * repeats them: about 2 MB for this number.
+ */
+const maxPostponed = 20_000;
+/**
+ * Messages of one key that always stay in memory. Reading more of a key takes a whole read from the disk, which many keys with few messages
+ * each would otherwise need for every message.
+ */
+const minShare = 32;
+/** Messages read at once, so that a long backlog does not block other groups. */
+const readSize = 1_024;
+
+interface LaneProgress {
+  readonly lane: Lane;
+  after: Vector;
+  /** Messages of this lane in memory. */
+  loaded: number;
+  /** Whether all that the disk has was read. */
+  isAtEnd: boolean;
+}
+
+/** The unsettled messages of a group that its owner has in memory. The rest of the backlog stays on disk. */
+export class Backlog {
+  /** The order in which they are delivered. */
+  readonly schedule: Schedule;
+  readonly #state: GroupState;
+  readonly #reader: MessageReader;
+  readonly #messages = new PlaceMap<Message>();
+  readonly #lanes: readonly LaneProgress[];
+  readonly #scheduledLane: LaneProgress | undefined;
+  /** In an ordered group, what did not fit into memory of keys with many messages. */
+  readonly #overflow = new KeyOverflow();
+  /** The repeated ones among the messages, by key. */
+  readonly #repeated = new Map<string, Set<Message>>();
+  /** How many of the messages are repeated, with or without a key. */
+  #repeatedCount = 0;
+  /** The earliest time of the scheduled messages that did not fit into memory. */
+  #skippedFromMs = Number.POSITIVE_INFINITY;
+
+  constructor(state: GroupState, reader: MessageReader) {
+    this.schedule = new Schedule(state.rules.isOrdered);
+    this.#state = state;
+    this.#reader = reader;
+    // The order by key needs all messages in one sequence.
+    const lanes: Lane[] = state.rules.isOrdered ? ['all'] : [0, 1, 2, 'scheduled'];
+    const after = state.floor();
+    this.#lanes = lanes.map((lane) => ({ lane, after, loaded: 0, isAtEnd: false }));
+    this.#scheduledLane = this.#lanes.find(({ lane }) => lane === 'scheduled');
+  }
+
+  get(place: Place): Message | undefined {
+    return this.#messages.get(place);
+  }
+
+  /** Returns the message at a position, from disk if necessary, if it belongs to the group. */
+  find(place: Place): Message | undefined {
+    const loaded = this.#messages.get(place);
+    if (loaded !== undefined) return loaded;
+    const position = this.#findOnDisk(place);
+    return position && messageAt(position, laneOf(position, this.#lanes));
+  }
+
+  /** Reads a damaged message again. Returns it if it still is, else the one that replaces it, or undefined if it was erased. */
+  reread(damaged: Message): Message | undefined {
+    const position = this.#findOnDisk(damaged.position);
+    if (position === undefined) return undefined;
+    if (position.isDamaged === true) return damaged;
+    this.#delete(damaged);
+    const repaired = messageAt(position, laneOf(position, this.#lanes));
+    this.#add(repaired);
+    return repaired;
+  }
+
+  /** There are new messages on the disk. */
+  grew(): void {
+    for (const lane of this.#lanes) lane.isAtEnd = false;
+  }
+
+  /** Reads everything once more that is not settled and not in memory. */
+  restart(): void {
+    this.#overflow.clear();
+    const after = this.#state.floor();
+    for (const lane of this.#lanes) this.#restart(lane, after);
+  }
+
+  /** Forgets the messages that no worker has, and reads the backlog from its start. */
+  readAgain(now: Now): void {
+    for (const message of [...this.messages()]) if (message.state === 'waiting') this.remove(message, now);
+    this.restart();
+  }
+
+  /** Whether `load` should be called again as soon as other events have been processed. */
+  hasMore(wallMs: number): boolean {
+    return (
+      this.#overflow.next !== undefined || wallMs >= this.#skippedDueMs || this.#lanes.some((lane) => this.#isDue(lane))
+    );
+  }
+
+  /** Monotonic time at which the next message is due, in memory or on disk. */
+  nextDueMs(now: Now): number {
+    return Math.min(now.monotonicMs + this.#skippedDueMs - now.wallMs, this.schedule.wakeAtMs(now));
+  }
+
+  /** Reads more messages if there is room. Returns the new ones. */
+  load(wallMs: number): Message[] {
+    const loaded: Message[] = [];
+    this.#returnToSkipped(wallMs);
+    if (this.#overflow.next !== undefined) this.#readMore(this.#overflow.next, loaded);
+    // Usually, all lanes have reached the same place, and one read serves all of them.
+    const starts = new Set(this.#lanes.filter((lane) => this.#isDue(lane)).map(({ after }) => after));
+    for (const after of starts) this.#read(after, loaded);
+    // While messages keep arriving, a lane is at its end only at this moment.
+    this.#returnToSkipped(wallMs);
+    for (const lane of this.#lanes) {
+      if (lane.lane === 'scheduled' && lane.loaded > 2 * laneSize) this.#skipLatest(wallMs);
+      const room = lane.isAtEnd ? laneSize : laneSize / 2;
+      if (lane.lane === 'all' && loaded.length > 0 && lane.loaded > room + this.#extraRoom) this.#shareMemory();
+    }
+    return loaded.filter(({ state }) => state !== 'gone');
+  }
+
+  /** Adds a message that `find` returned. */
+  adopt(message: Message): void {
+    if (!this.#messages.has(message.position)) this.#add(message);
+  }
+
+  /** Returns the repeated messages that have the key of one of `messages`, which may have replaced them. */
+  repeatedWithKeysOf(messages: readonly Message[]): Message[] {
+    if (this.#repeated.size === 0) return [];
+    const keys = new Set(messages.map(({ position }) => position.key));
+    return [...keys].flatMap((key) => (key === undefined ? [] : [...(this.#repeated.get(key) ?? [])]));
+  }
+
+  /** Removes a message from memory and from the schedule. */
+  remove(message: Message, now: Now): void {
+    this.#delete(message);
+    this.schedule.remove(message, now);
+  }
+
+  messages(): Iterable<Message> {
+    return this.#messages.values();
+  }
+
+  #delete({ position, lane }: Message): void {
+    const message = this.#messages.get(position);
+    if (message === undefined) return;
+    this.#messages.delete(position);
+    const { key, repetition } = position;
+    if (repetition !== undefined) this.#repeatedCount--;
+    if (key !== undefined && repetition !== undefined) {
+      const others = this.#repeated.get(key);
+      others?.delete(message);
+      if (others?.size === 0) this.#repeated.delete(key);
+    }
+    if (lane === 'all') this.#overflow.removed(position.key);
+    const progress = this.#lanes.find((each) => each.lane === lane);
+    if (progress !== undefined) progress.loaded--;
+  }
+
+  /** Wall-clock time at which scheduled messages have to be read again. The current search ends first, or later ones would never be reached. */
+  get #skippedDueMs(): number {
+    return this.#scheduledLane?.isAtEnd === true ? this.#skippedFromMs : Number.POSITIVE_INFINITY;
+  }
+
+  /** Reads the next messages for the lanes that have reached this place and have room. Lanes that went ahead join them at the end. */
+  #read(after: Vector, loaded: Message[]): void {
+    const { positions, reached } = this.#readAfter(after);
+    const joins = (lane: LaneProgress): boolean =>
+      lane.after === after || (lane.isAtEnd && covers(lane.after, after) && covers(reached, lane.after));
+    const lanes = this.#lanes.filter((lane) => joins(lane) && this.#hasRoom(lane));
+    for (const lane of lanes) {
+      lane.after = reached;
+      lane.isAtEnd = positions.length < readSize;
+    }
+    const names = lanes.map(({ lane }) => lane);
+    for (const position of positions) {
+      if (names.includes(laneOf(position, this.#lanes)) && !this.#overflow.has(position.key))
+        this.#take(position, loaded);
+    }
+  }
+
+  /** Reads messages of a key that did not fit into memory. */
+  #readMore({ key, after }: KeyProgress, loaded: Message[]): void {
+    const { positions, reached } = this.#readAfter(after);
+    const found = positions.filter((position) => position.key === key && this.#take(position, loaded));
+    if (found.length === 0) this.#overflow.reached(key, positions.length < readSize ? undefined : reached);
+  }
+
+  #readAfter(after: Vector): ReturnType<MessageReader['read']> {
+    const { topics, filter } = this.#state.rules;
+    const read = this.#reader.read(topics, after, readSize, (place) => this.#state.settledUntil(place), filter);
+    return { ...read, positions: read.positions.map((position) => this.#withGroupKey(position)) };
+  }
+
+  #findOnDisk(place: Place): Position | undefined {
+    const { topics, filter } = this.#state.rules;
+    const position = this.#reader.find(topics, place, filter);
+    return position && this.#withGroupKey(position);
+  }
+
+  #withGroupKey(position: Position): Position {
+    const key = keyInGroup(this.#state.rules, position.key);
+    return key === position.key ? position : { ...position, key };
+  }
+
+  /** Returns whether the message is new and not settled. */
+  #take(position: Position, loaded: Message[]): boolean {
+    if (this.#messages.has(position) || this.#state.isSettled(position)) return false;
+    const message = messageAt(position, laneOf(position, this.#lanes));
+    this.#add(message);
+    loaded.push(message);
+    return true;
+  }
+
+  #add(message: Message): void {
+    this.#messages.set(message.position, message);
+    const { key, repetition } = message.position;
+    if (repetition !== undefined) this.#repeatedCount++;
+    if (key !== undefined && repetition !== undefined)
+      this.#repeated.getOrInsertComputed(key, () => new Set()).add(message);
+    if (message.lane === 'all') this.#overflow.added(message.position.key);
+    const progress = this.#lanes.find(({ lane }) => lane === message.lane);
+    if (progress !== undefined) progress.loaded++;
+  }
+
+  #isDue(lane: LaneProgress): boolean {
+    return !lane.isAtEnd && this.#hasRoom(lane);
+  }
+
+  /**
+   * Half of the lane at a time, so that a full one is not read message by message. Scheduled messages make room for others, which may be due
+   * earlier, so their lane is full only if thousands are due already. Repeated ones do not count: if workers are too slow for them, they stay due.
+   */
+  #hasRoom({ lane, loaded }: LaneProgress): boolean {
+    return loaded <= (lane === 'scheduled' ? 2 * laneSize + this.#repeatedCount : laneSize / 2) + this.#extraRoom;
+  }
+
+  #returnToSkipped(wallMs: number): void {
+    if (this.#scheduledLane !== undefined && wallMs >= this.#skippedDueMs) this.#restart(this.#scheduledLane);
+  }
+
+  get #extraRoom(): number {
+    return Math.min(this.schedule.postponed, maxPostponed);
+  }
+
+  /** Any number of messages can be scheduled. Only the earliest stay in memory. */
+  #skipLatest(wallMs: number): void {
+    const waiting = [...this.#messages.values()]
+      .filter(({ state, runMs }) => state === 'waiting' && runMs > wallMs)
+      .sort((a, b) => a.runMs - b.runMs);
+    for (const message of waiting.slice(laneSize)) {
+      message.state = 'gone';
+      this.#delete(message);
+      this.#skippedFromMs = Math.min(this.#skippedFromMs, message.runMs);
+    }
+  }
+
+  /** Keys with many messages leave room for others, which could be delivered meanwhile. Their earliest messages stay in memory. */
+  #shareMemory(): void {
+    const byKey = Map.groupBy(this.#messages.values(), ({ position }) => position.key);
+    const share = Math.max(minShare, Math.floor(laneSize / 4 / byKey.size));
+    for (const [key, messages] of byKey) {
+      if (key === undefined || messages.length <= share) continue;
+      const later = messages.sort((a, b) => (isEarlier(a, b) ? -1 : 1)).slice(share);
+      for (const message of later) {
+        if (message.state !== 'waiting') continue;
+        message.state = 'gone';
+        this.#delete(message);
+      }
+      this.#overflow.add(key, this.#state.floor());
+    }
+  }
+
+  #restart(lane: LaneProgress, after = this.#state.floor()): void {
+    if (lane.lane === 'scheduled') this.#skippedFromMs = Number.POSITIVE_INFINITY;
+    lane.after = after;
+    lane.isAtEnd = false;
+  }
+}
+
+function messageAt(position: Position, lane: Lane): Message {
+  return {
+    position,
+    lane,
+    state: 'waiting',
+    runMs: position.deliverAtMs,
+    failures: 0,
+    retryMs: 0,
+    lease: undefined,
+  };
+}
+
+function laneOf({ priority, deliverAtMs }: Position, lanes: readonly LaneProgress[]): Lane {
+  if (lanes.length === 1) return 'all';
+  return deliverAtMs > 0 ? 'scheduled' : priority;
+}

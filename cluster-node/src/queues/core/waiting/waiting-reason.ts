@@ -1,0 +1,25 @@
+import type { Place } from '../records/records.ts';
+
+/** Why an unsettled message is not delivered now. Times are wall-clock times. */
+export type WaitingReason =
+  /** It is delivered to the next worker. */
+  | { readonly kind: 'no-worker' }
+  | { readonly kind: 'in-flight'; readonly untilMs: number; readonly progress?: string }
+  /** What became of it is being written to the log. */
+  | { readonly kind: 'recording' }
+  | { readonly kind: 'retry'; readonly atMs: number }
+  | { readonly kind: 'scheduled'; readonly atMs: number }
+  /** An earlier message with the same key is not settled. */
+  | { readonly kind: 'key'; readonly behind: Place }
+  /** A worker of the previous owner may still have a message with the same key. */
+  | { readonly kind: 'previous-owner'; readonly untilMs: number }
+  /** An earlier message is damaged, and may have the same key. */
+  | { readonly kind: 'repair'; readonly untilMs: number }
+  /** Workers have as many messages as a group can have in flight. */
+  | { readonly kind: 'in-flight-limit' }
+  /** Workers have got as many messages as the rate limit of the group allows. */
+  | { readonly kind: 'rate-limit'; readonly untilMs: number }
+  /** The group is paused. */
+  | { readonly kind: 'paused' }
+  /** Many messages come before it. */
+  | { readonly kind: 'backlog' };

@@ -1,0 +1,112 @@
+/** Starts cluster clients with in-memory nodes or with scripted, possibly faulty servers. */
+import { createServer, type RequestListener } from 'node:http';
+import { type FakeCluster, startFakeCluster } from '@grapevine/test/fixtures/fake-node.ts';
+import type { Logger } from 'pino';
+import type { Member } from '../../contracts/node-api.ts';
+import { scopes } from '../../contracts/scopes.ts';
+import { type ListeningServer, listen } from '../../http/listen.ts';
+import { IdentitySigner } from '../../identity/identity.ts';
+import { fixedKey } from '../../identity/identity-keys.fixture.ts';
+import { type Clock, systemClock } from '../../ports/clock.ts';
+import { SeededRandom } from '../../ports/random.ts';
+import type { Caller } from './caller.ts';
+import { ClusterClient } from './cluster-client.ts';
+import type { CallObserver } from './nodes/cluster-calls.ts';
+
+const keys = fixedKey(new Uint8Array(32).fill(7));
+
+export const ada: Caller = { identity: { subject: 'ada', scopes } };
+
+export interface ClientUnderTest extends AsyncDisposable {
+  readonly cluster: FakeCluster;
+  readonly client: ClusterClient;
+}
+
+/** Starts a new cluster and a client with all its nodes as seeds. */
+export async function startClient(
+  nodes = 3,
+  requestTimeoutMs = 10_000,
+  clock: Clock = systemClock,
+): Promise<ClientUnderTest> {
+  const cluster = await startFakeCluster(nodes, keys);
+  const client = clientFor(cluster.seeds, requestTimeoutMs, undefined, clock);
+  return {
+    cluster,
+    client,
+    async [Symbol.asyncDispose]() {
+      await client.stop();
+      await cluster.stop();
+    },
+  };
+}
+
+export function clientFor(
+  seeds: readonly string[],
+  requestTimeoutMs = 10_000,
+  onAttempt: CallObserver = () => {},
+  clock: Clock = systemClock,
+  logger?: Logger,
+): ClusterClient {
+  return new ClusterClient({
+    name: 'test',
+    seeds,
+    signer: new IdentitySigner(keys, 'node', systemClock),
+    clock,
+    random: new SeededRandom(1),
+    requestTimeoutMs,
+    onAttempt,
+    logger,
+  });
+}
+
+export interface ScriptedNode extends AsyncDisposable {
+  readonly url: string;
+  /** Requested paths, without those for the membership. */
+  readonly asked: string[];
+  /** Further members that the node reports. */
+  readonly others: string[];
+  /** Those of them that it reports as dead. */
+  readonly dead: Set<string>;
+}
+
+/**
+ * Starts a server that reports itself and `named` as members; `handle` responds to all other requests. `ownUrl` returns the URL under which
+ * it reports itself, if clients cannot use its address directly.
+ */
+export async function startScriptedNode(
+  handle: RequestListener,
+  named: readonly string[] = [],
+  ownUrl: () => string | undefined = () => undefined,
+): Promise<ScriptedNode> {
+  const asked: string[] = [];
+  const others = [...named];
+  const dead = new Set<string>();
+  const server: ListeningServer = await listen(
+    createServer((request, response) => {
+      if (request.url === '/v1/members') {
+        const members = [ownUrl() ?? server.url, ...others].map((url, i) => memberAt(url, i, dead.has(url)));
+        response.setHeader('content-type', 'application/json').end(JSON.stringify({ self: 'node-0', members }));
+        return;
+      }
+      asked.push(request.url ?? '');
+      handle(request, response);
+    }),
+    { name: 'scripted', host: '127.0.0.1', port: 0, portFlag: '-', drainMs: 0 },
+  );
+  return { url: server.url, asked, others, dead, [Symbol.asyncDispose]: () => server.stop() };
+}
+
+/** Returns a handler for a node without messages, at which `stream` responds to requests for streams. */
+export function withStreams(stream: RequestListener): RequestListener {
+  const root = { node: 'node-0', origin: '0'.repeat(32), root: '0'.repeat(64), messages: 0, origins: 0, token: 'AQAA' };
+  return (request, response) => {
+    if (request.url === '/v1/root') response.setHeader('content-type', 'application/json').end(JSON.stringify(root));
+    else stream(request, response);
+  };
+}
+
+function memberAt(http: string, index: number, isDead: boolean): Member {
+  const state = isDead ? 'dead' : 'alive';
+  const counters = { bootEpoch: 1, incarnation: 1, heartbeat: 1, versions: { lowest: 1, highest: 1 }, messages: 0 };
+  return { name: `node-${index}`, origin: '0'.repeat(32), http, udp: '127.0.0.1:9', state, ...counters };
+}

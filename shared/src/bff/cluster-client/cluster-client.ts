@@ -1,0 +1,389 @@
+import type { Readable } from 'node:stream';
+import type { MessageProof } from '../../contracts/cluster/proof.ts';
+import { watermarksHeader } from '../../contracts/headers.ts';
+import { limits } from '../../contracts/limits.ts';
+import type { Message } from '../../contracts/messages/message.ts';
+import type { PublishRequestInput, PublishResponse } from '../../contracts/messages/publish.ts';
+import type { Member, MessagesResponse } from '../../contracts/node-api.ts';
+import {
+  type OperationName,
+  type Operations,
+  operations,
+  type RequestOf,
+  type ResponseOf,
+} from '../../contracts/operations.ts';
+import { readingPlace, splitCursor } from '../../contracts/positions/cursor.ts';
+import { GrapevineError } from '../../errors/grapevine-error.ts';
+import { hasScope } from '../../identity/identity.ts';
+import type { Stoppable } from '../../process/lifecycle.ts';
+import type { Caller } from './caller.ts';
+import { clusterSource, type FeedSource } from './feeds/feed-source.ts';
+import { Feeds, type FeedsOptions, type MessagesRequest } from './feeds/feeds.ts';
+import { PulledEvents } from './feeds/pulled-events.ts';
+import type { ErasureEvent, MessageEvent, SubscriptionRequest } from './feeds/subscription.ts';
+import { hasAllKeys } from './nodes/call.ts';
+import { type CallResponse, type CallsOptions, ClusterCalls } from './nodes/cluster-calls.ts';
+import { publishAffinity } from './nodes/node-directory.ts';
+import { foundIn } from './nodes/responses.ts';
+import { JobWatches } from './queues/job-watches.ts';
+import { QueueCalls } from './queues/queue-calls.ts';
+import { RelayCalls } from './relay-calls.ts';
+import { OwnWrites } from './streams/own-writes.ts';
+import { type Sighting, sightings } from './streams/sightings.ts';
+import { TopicChanges } from './streams/topic-changes.ts';
+
+/** Operations for which the caller names no node. */
+type ClusterOperation = {
+  [Name in OperationName]: Operations[Name]['node'] extends 'named' ? never : Name;
+}[OperationName];
+
+/** `after` is a complete cursor with watermarks, so that the page includes messages that arrived late and sort before it. */
+export interface PageRequest extends Omit<RequestOf<'readPage'>, 'topic'> {
+  /** Only the newest message of each key, without keys that ended. */
+  readonly newestPerKey?: boolean;
+}
+
+export interface PublishOrder extends PublishRequestInput {
+  /** Whether it is an error if fewer than `acks` nodes have the messages in time. */
+  readonly requireAcks?: boolean | undefined;
+}
+
+/** `acknowledged` is false if fewer than `acks` nodes had all messages in time. The messages are accepted, but not yet on enough nodes. */
+export interface PublishOutcome extends PublishResponse {
+  readonly acknowledged: boolean;
+}
+
+/**
+ * Number of further nodes to ask for a message that one node does not have. A new message takes a gossip round to reach all nodes. Ids are
+ * content hashes, so every node that has the message returns the same one.
+ */
+const furtherNodesForMissing = 2;
+/** Metrics of one node: about 20 KiB in practice. */
+const maxMetricsBytes = 1024 * 1024;
+
+/**
+ * Client for the whole cluster; it works while at least one node is available. Each call goes to the less loaded of two random live nodes. If
+ * that node is down or too far behind, the call is retried at another one; see `mayRetryElsewhere` for the rules.
+ *
+ * Every method throws `GrapevineError`: an error that a node returned is passed on. `UNAVAILABLE` with `retryAfterSeconds` means that no
+ * node could be reached, `UPSTREAM_TIMEOUT` that the time ran out, and `UPSTREAM_FAILED` that the outcome is unknown or the response was
+ * invalid.
+ */
+export class ClusterClient implements Stoppable {
+  readonly name = 'cluster client';
+  /** The subscriptions of this process. */
+  readonly feeds: Feeds;
+  /** For signals and presence. */
+  readonly relays: RelayCalls;
+  /** The states and results of single jobs. */
+  readonly jobs: JobWatches;
+  readonly #source: FeedSource;
+  readonly #queues: QueueCalls;
+  readonly #calls: ClusterCalls;
+  readonly #writes = new OwnWrites();
+
+  constructor(options: CallsOptions & Pick<FeedsOptions, 'maxSubscriptions'>) {
+    this.#calls = new ClusterCalls(options);
+    this.#queues = new QueueCalls(this.#calls);
+    this.jobs = new JobWatches(this.#queues, this.#calls.clock, this.#calls.self.identity.subject);
+    this.relays = new RelayCalls(this.#calls);
+    this.#source = clusterSource(this.#calls);
+    this.feeds = new Feeds({ ...options, source: this.#source });
+  }
+
+  /** Publishes and erasures that have ended so far. `TopicChanges` needs their number from before a read. */
+  get writes(): number {
+    return this.#writes.count;
+  }
+
+  /** Calls an operation at the node that the table of operations chooses, and retries it as far as the table allows. */
+  call<Name extends ClusterOperation>(caller: Caller, name: Name, request: RequestOf<Name>): Promise<ResponseOf<Name>> {
+    switch (operations[name].node) {
+      case 'owner':
+        return this.#queues.callOwner(caller, name, request);
+      case 'withQueues':
+        return this.#queues.callAny(caller, name, request);
+      default:
+        return this.#callNodes(caller, name, request);
+    }
+  }
+
+  /** Like `call`, but returns `undefined` instead of throwing `NOT_FOUND`. */
+  async find<Name extends ClusterOperation>(
+    caller: Caller,
+    name: Name,
+    request: RequestOf<Name>,
+  ): Promise<ResponseOf<Name> | undefined> {
+    try {
+      return await this.call(caller, name, request);
+    } catch (error) {
+      if (error instanceof GrapevineError && error.code === 'NOT_FOUND') return undefined;
+      throw error;
+    }
+  }
+
+  /** Calls an operation only at the node `nodeName`. Throws `UPSTREAM_FAILED` if the response names another node as its `node`. */
+  async callAt<Name extends OperationName>(
+    caller: Caller,
+    nodeName: string,
+    name: Name,
+    request: RequestOf<Name>,
+  ): Promise<ResponseOf<Name>> {
+    const body = foundIn((await this.#calls.call(caller, name, request, { node: nodeName })).body);
+    const { node = nodeName } = body as { readonly node?: string };
+    if (node === nodeName) return body;
+    throw otherNode(nodeName, node);
+  }
+
+  /**
+   * One node accepts all messages, in order, or none; others may receive them in parts. Retries at another node only if the first one
+   * certainly did not store them, or if every message has an idempotency key.
+   *
+   * All publishes that have keys go to the same node while it is available, from every BFF. They can then share requests and segments, and
+   * two nodes rarely accept the same key at the same time. With `affinity`, all requests with the same text go to one node.
+   *
+   * With `requireAcks`, throws `TOO_FEW_COPIES` instead of returning an outcome that is not acknowledged. The messages are stored then, so each
+   * needs an idempotency key that makes the retry safe.
+   */
+  async publish(
+    caller: Caller,
+    { requireAcks = false, ...request }: PublishOrder,
+    affinity?: string,
+  ): Promise<PublishOutcome> {
+    if (requireAcks && !hasAllKeys(request)) {
+      const message = 'requireAcks: expected an idempotency key for every message, so that a retry is safe.';
+      throw new GrapevineError('INVALID_ARGUMENT', message);
+    }
+    const hasKeys = request.messages.some(({ idempotencyKey }) => idempotencyKey !== undefined);
+    const preferred = affinity ?? (hasKeys ? publishAffinity : undefined);
+    const { acks = 1, timeoutMs } = request;
+    // A batch takes as long as its slowest publish, and one that repeats a key may have to wait for the first one.
+    const group = `${acks} ${acks > 1 ? timeoutMs : ''} ${hasKeys}`;
+    const topics = request.messages.map(({ topic }) => topic);
+    let response: CallResponse<PublishResponse | GrapevineError> | undefined;
+    try {
+      response = await this.#calls.call(caller, 'publish', request, { affinity: preferred, group });
+    } finally {
+      this.#wrote(response?.node, topics);
+    }
+    const { results, token } = foundIn(response.body);
+    const acknowledged = response.status === 201;
+    if (requireAcks && !acknowledged) {
+      const heldBy = Math.min(...results.map((result) => result.heldBy));
+      throw new GrapevineError('TOO_FEW_COPIES', `Expected copies on ${acks} nodes, found ${heldBy} in time.`);
+    }
+    return { results, token, acknowledged };
+  }
+
+  /** Returns one page of a topic, in topic order for both directions. */
+  async messages(
+    caller: Caller,
+    topic: string,
+    { newestPerKey = false, ...page }: PageRequest,
+  ): Promise<MessagesResponse> {
+    const after = page.after === undefined ? undefined : readingPlace(page.after);
+    const before = page.before === undefined ? undefined : splitCursor(page.before);
+    const request = { ...page, topic, after: after?.position, before: before?.position };
+    const { body } = await this.#calls.call(caller, newestPerKey ? 'readState' : 'readPage', request, {
+      headers: { [watermarksHeader]: after?.watermarks ?? '' },
+      prefers: this.#lastWriter(topic),
+    });
+    return foundIn(body);
+  }
+
+  /**
+   * Returns one item per id, in the order of `ids`, which has at most `limits.idsPerRead` entries. An item is `undefined` if none of the
+   * nodes asked has the message, and an `ERASED` error if only its hash is left. With `consistency`, no covered message is reported as
+   * missing; throws `NOT_YET` instead.
+   */
+  async messagesByIds(
+    caller: Caller,
+    ids: readonly string[],
+    consistency?: string,
+  ): Promise<readonly (Message | Error | undefined)[]> {
+    const found = new Map<string, Message>();
+    const erased = new Set<string>();
+    const search = this.#searchNodes(consistency, async (avoid, waitMs) => {
+      const missing = ids.filter((id) => !found.has(id));
+      const request = { ids: missing, consistency, waitMs };
+      const { node, body } = await this.#calls.call(caller, 'readMessages', request, { avoid });
+      const response = foundIn(body);
+      for (const message of response.items) if (message !== null) found.set(message.id, message);
+      for (const id of response.erased) erased.add(id);
+      return { node, complete: ids.every((id) => found.has(id)) };
+    });
+    await search.catch((error: unknown) => {
+      // Another node could still have the bodies, but it does not respond.
+      if (!ids.every((id) => found.has(id) || erased.has(id))) throw error;
+    });
+    const missing = (id: string): Error | undefined =>
+      erased.has(id) ? new GrapevineError('ERASED', `Message ${id} has been erased.`) : undefined;
+    return ids.map((id) => found.get(id) ?? missing(id));
+  }
+
+  /**
+   * Returns the message with this id; `undefined` if none of the nodes asked has it. Throws `ERASED` if only its hash is left, and
+   * `NOT_YET` like `messagesByIds`.
+   */
+  async message(caller: Caller, id: string, consistency?: string): Promise<Message | undefined> {
+    const [message] = await this.messagesByIds(caller, [id], consistency);
+    if (message instanceof Error) throw message;
+    return message;
+  }
+
+  /**
+   * Returns the proof that the message is in its origin's signed log; `undefined` if none of the nodes asked has the message. The proof of an
+   * erased message has no entry. Throws `NOT_YET` like `messagesByIds`.
+   */
+  async proof(caller: Caller, id: string, consistency?: string): Promise<MessageProof | undefined> {
+    let proof: MessageProof | undefined;
+    await this.#searchNodes(consistency, async (avoid, waitMs) => {
+      const { node, body } = await this.#calls.call(caller, 'proveMessage', { id, consistency, waitMs }, { avoid });
+      proof = body instanceof GrapevineError ? undefined : body;
+      return { node, complete: proof !== undefined };
+    });
+    return proof;
+  }
+
+  /**
+   * Calls `ask` for several nodes until one returns all of the data, which must be the same on every node that has it. Only nodes that have
+   * everything that `consistency` covers count: others may lack a message, or its erasure. It waits for such a node only if there is none yet.
+   */
+  async #searchNodes(
+    consistency: string | undefined,
+    ask: (avoid: ReadonlySet<string>, waitMs?: number) => Promise<{ node: string; complete: boolean }>,
+  ): Promise<void> {
+    const asked = new Set<string>();
+    try {
+      for (let further = 0; further <= furtherNodesForMissing; further++) {
+        const { node, complete } = await ask(asked, 0);
+        if (complete || !this.#calls.hasOthers(asked.add(node))) return;
+      }
+    } catch (error) {
+      const code = error instanceof GrapevineError ? error.code : undefined;
+      if (consistency === undefined || (code !== 'NOT_YET' && code !== 'UNAVAILABLE')) throw error;
+      if (asked.size > 0) return;
+      if (code === 'UNAVAILABLE') throw error;
+      await ask(asked);
+    }
+  }
+
+  /**
+   * Erases messages on all nodes, all of `ids` or none. Reads with the returned token do not return them any more. Throws `NOT_FOUND` if none of
+   * the nodes asked has all of them, or the caller may not erase them.
+   */
+  async erase(caller: Caller, request: RequestOf<'erase'>): Promise<ResponseOf<'erase'>> {
+    // Only an erasure of versions depends on other messages. The others also have to work at nodes of release 0.2.0,
+    // which reject the token.
+    const hasVersions = request.allVersions === true || !hasScope(caller.identity, 'messages:erase');
+    const consistency = hasVersions ? request.consistency : undefined;
+    const erased = await this.find(caller, 'erase', { ...request, consistency }).finally(() => this.#wrote(undefined));
+    if (erased !== undefined) return erased;
+    const which = request.ids.length === 1 ? `message ${request.ids[0]}` : 'one of these messages';
+    throw new GrapevineError('NOT_FOUND', `There is no ${which} that this caller may erase.`);
+  }
+
+  /** Returns the messages of a subscription one by one; see `Feeds`. Ends when `caller.signal` is aborted or the consumer returns. */
+  stream({ identity, signal }: Caller, request: MessagesRequest): PulledEvents<MessageEvent> {
+    return new PulledEvents((sink) => this.feeds.messages(identity, request, sink), signal);
+  }
+
+  /** Returns erasures as they are requested, like `stream`. After a change of node, some can be repeated. */
+  erasures({ identity, signal }: Caller, request: SubscriptionRequest): PulledEvents<ErasureEvent> {
+    return new PulledEvents((sink) => this.feeds.erasures(identity, request, sink), signal);
+  }
+
+  /** Returns a token that covers everything that a live node has, to start a subscription from. Concurrent calls share a request. */
+  currentToken(): Promise<string> {
+    return this.#source.currentToken();
+  }
+
+  /** Follows changes of topics until it is stopped. One instance per process is enough. See `TopicChanges` for `closesAfterMs`. */
+  followChanges(closesAfterMs?: number): TopicChanges {
+    return new TopicChanges(this.#calls, this.#writes, closesAfterMs);
+  }
+
+  /** Returns the member record of the node `nodeName`, as that node itself reports it. */
+  async member(caller: Caller, nodeName: string): Promise<Member> {
+    const body = await this.callAt(caller, nodeName, 'members', {});
+    const own = body.members.find(({ name }) => name === nodeName);
+    if (own !== undefined && body.self === nodeName) return own;
+    throw otherNode(nodeName, body.self);
+  }
+
+  /** Returns the root, in hex, over the first `size` entries of the origin's log on `nodeName`; `undefined` if the node has fewer entries. */
+  async rootAt(caller: Caller, nodeName: string, origin: string, size: number): Promise<string | undefined> {
+    const { body } = await this.#calls.call(caller, 'originRoot', { id: origin, size }, { node: nodeName });
+    return body instanceof GrapevineError ? undefined : body.root;
+  }
+
+  /** Returns the metrics of the node `nodeName` in the Prometheus text format. The caller limits the time with `signal`. */
+  async metrics(nodeName: string, signal: AbortSignal): Promise<string> {
+    const body = await this.#calls.openAt(this.#calls.self, nodeName, '/metrics', signal);
+    return readBounded(body, maxMetricsBytes);
+  }
+
+  /** Returns the names of the known nodes, without a request. */
+  nodeNames(): readonly string[] {
+    return this.#calls.names();
+  }
+
+  /** Reports the messages of a topic as soon as each node shows them; see `sightings`. */
+  async sightings(caller: Caller, topic: string): Promise<AsyncGenerator<Sighting, void, undefined>> {
+    const { members } = await this.call(caller, 'members', {});
+    const counted = members.filter(({ state }) => state !== 'left').slice(0, limits.acks);
+    const names = counted.map(({ name }) => name);
+    return sightings(this.#calls, caller, names, topic);
+  }
+
+  /** For readiness checks. Throws `UNAVAILABLE` if no node responds, and `INTERNAL_AUTH_FAILED` if nodes do not accept this service. */
+  async requireReachable(): Promise<void> {
+    await this.#calls.requireReachable();
+  }
+
+  async stop(): Promise<void> {
+    this.feeds.stop();
+    await this.#calls.stop();
+  }
+
+  async #callNodes<Name extends OperationName>(
+    caller: Caller,
+    name: Name,
+    request: RequestOf<Name>,
+  ): Promise<ResponseOf<Name>> {
+    const choice = operations[name].node;
+    const prefers = choice === 'lastWriter' ? this.#lastWriter((request as { topic?: string }).topic) : undefined;
+    const avoid = new Set<string>();
+    for (let further = choice === 'withData' ? furtherNodesForMissing : 0; ; further--) {
+      const { node, body } = await this.#calls.call(caller, name, request, { avoid, prefers });
+      if (!(body instanceof GrapevineError)) return body;
+      if (further === 0 || !this.#calls.hasOthers(avoid.add(node))) throw body;
+    }
+  }
+
+  /** Remembers a write to these topics, or to any, whatever came of it. */
+  #wrote(node: string | undefined, topics?: readonly string[]): void {
+    this.#writes.add({ node, atMs: this.#calls.clock.monotonicMs() }, topics);
+  }
+
+  /** The node to read a topic from, or all topics, so that clients see what they have just written. */
+  #lastWriter(topic: string | undefined): string | undefined {
+    return this.#writes.nodeWith(topic, this.#calls.clock.monotonicMs());
+  }
+}
+
+/** The error if another node responds at the address of the expected one. */
+function otherNode(expected: string, found: string): GrapevineError {
+  return new GrapevineError('UPSTREAM_FAILED', `Expected the node ${expected}, but ${found} responded.`);
+}
+
+async function readBounded(body: Readable, maxBytes: number): Promise<string> {
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of body as AsyncIterable<Buffer>) {
+    bytes += chunk.length;
+    if (bytes > maxBytes) throw new GrapevineError('UPSTREAM_FAILED', `The response has more than ${maxBytes} bytes.`);
+    chunks.push(chunk);
+  }
+  return Buffer.concat(chunks).toString();
+}

@@ -1,0 +1,59 @@
+import { limits } from '../../../contracts/limits.ts';
+import { namedTopics } from '../../../contracts/messages/selection.ts';
+import { type GrantedScope, maxScopesLength } from '../../../contracts/scopes.ts';
+import type { Identity } from '../../../identity/identity.ts';
+import type { FeedKind } from './feed-kinds.ts';
+import type { FeedSource } from './feed-source.ts';
+import type { Subscriber } from './subscriber.ts';
+import type { FeedEvent } from './subscription.ts';
+
+/** Most bytes that a sink gets at once, apart from one message. A slow subscriber keeps them in memory. */
+export const maxDeliveryBytes = 1024 * 1024;
+
+export interface Page<Event> {
+  /** They include all events of the subscriber's topics, whatever its filter. */
+  readonly events: readonly Event[];
+  readonly token: string;
+  readonly more: boolean;
+  /** Whether retention may have removed events that follow the subscriber's token. */
+  readonly hasExpired: boolean;
+  /** The number of such messages that fit into a delivery. */
+  readonly nextSize: number;
+}
+
+/** Reads what follows the token of a subscriber, from a node that has everything that `consistency` covers. */
+export async function readPage<Event extends FeedEvent>(
+  source: FeedSource,
+  kind: FeedKind<Event>,
+  subscriber: Subscriber<Event>,
+  { consistency, signal }: { readonly consistency: string | undefined; readonly signal: AbortSignal },
+): Promise<Page<Event>> {
+  const { selection, token: since, pageSize: limit } = subscriber;
+  const names = namedTopics(selection);
+  const request = { ...kind.syncQuery, topics: [...(names ?? [])], since, limit, consistency };
+  const response = await source.sync(names === undefined ? limited(subscriber) : subscriber.identity, request, signal);
+  const found = kind.eventsOf(response, since);
+  let bytes = 0;
+  const events = found.filter((event) => {
+    if (bytes >= maxDeliveryBytes) return false;
+    bytes += kind.sizeOf(event);
+    return true;
+  });
+  const fitting = bytes === 0 ? limit : Math.ceil((events.length * maxDeliveryBytes) / bytes);
+  const cut = events.length < found.length ? events.at(-1) : undefined;
+  return {
+    events,
+    token: cut?.token ?? response.token,
+    more: cut !== undefined || response.more,
+    hasExpired: response.expired?.includes(kind.name) === true,
+    nextSize: Math.min(limits.pageSize, fitting),
+  };
+}
+
+/** Returns an identity that may read only the subscriber's topics. Nodes of every release select by patterns in this way. */
+function limited({ identity, topics }: Subscriber<never>): Identity {
+  const scopes = topics.patterns.map((pattern): GrantedScope => `messages:read:${pattern}`);
+  return scopes.length === 0 || scopes.join(' ').length > maxScopesLength
+    ? identity
+    : { subject: identity.subject, scopes };
+}

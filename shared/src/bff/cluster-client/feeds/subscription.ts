@@ -1,0 +1,48 @@
+import type { Message } from '../../../contracts/messages/message.ts';
+import type { Selection } from '../../../contracts/messages/selection.ts';
+import type { ErasedMessage } from '../../../contracts/node-api.ts';
+import type { GrapevineError } from '../../../errors/grapevine-error.ts';
+
+export interface FeedEvent {
+  readonly token: string;
+}
+
+export interface MessageEvent extends FeedEvent {
+  /** Covers this message and everything before it. Send it as `since` to continue after the message. */
+  readonly token: string;
+  readonly message: Message;
+}
+
+/** A message was erased. The event can be repeated after a change of node. */
+export interface ErasureEvent extends FeedEvent, ErasedMessage {
+  /** Covers this erasure, except if others follow immediately. */
+  readonly token: string;
+  /** Always covers this erasure. Nodes of release 0.2.0 do not send it. */
+  readonly until?: string | undefined;
+}
+
+export interface SubscriptionRequest extends Selection {
+  /** The consistency token to continue from. */
+  readonly since: string;
+  /** Fail with `HISTORY_EXPIRED` instead of skipping events that retention has removed. */
+  readonly failIfExpired?: boolean | undefined;
+}
+
+/** Receives the events of a subscription. It is never called from within a method of the subscription, or from the call that starts it. */
+export interface Sink<Event> {
+  /**
+   * Takes all of `events`, about 1 MiB at most. Returns false to get no more until `resume` is called. Subscribers that are up to date get the
+   * same objects, so an event can be encoded once for all of them.
+   */
+  deliver(events: readonly Event[]): boolean;
+  /** The subscription has ended with this error. */
+  fail(error: GrapevineError): void;
+}
+
+export interface Subscription {
+  /** Covers the events that were delivered, and those that were skipped since. */
+  readonly token: string;
+  /** Continues after the sink returned false. */
+  resume(): void;
+  close(): void;
+}

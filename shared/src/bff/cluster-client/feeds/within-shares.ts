@@ -1,0 +1,96 @@
+import { type GrapevineError, toGrapevineError } from '../../../errors/grapevine-error.ts';
+import { isEndUser } from '../../../shares/end-user.ts';
+import type { Shares } from '../../shares/shares.ts';
+import type { FeedSource } from './feed-source.ts';
+import type { FeedEvent, Sink, Subscription } from './subscription.ts';
+
+/** A subscription's bytes are counted in steps of this size, because counting every small event would cost more than sending it. */
+const stepBytes = 16 * 1024;
+/** Deliveries of this size are counted before they are made: one message reaches all subscriptions of a user at the same moment. */
+const largeBytes = 64 * 1024;
+
+/** Subscribers that are up to date get the same objects. */
+const sizes = new WeakMap<FeedEvent, number>();
+const sizeOf = (event: FeedEvent): number => JSON.stringify(event).length;
+
+export interface SharedSubscription<Event> {
+  readonly principal: string;
+  /** The token at which it starts. */
+  readonly since: string;
+  readonly sink: Sink<Event>;
+  readonly subscribe: (sink: Sink<Event>) => Subscription;
+}
+
+/**
+ * Starts a subscription of an end user. Throws `RATE_LIMITED` if they have too many. It fails with this code when they have received too many
+ * bytes; its last token then continues without a gap.
+ */
+export function subscribeWithinShares<Event extends FeedEvent>(
+  shares: Shares,
+  { principal, since, sink, subscribe }: SharedSubscription<Event>,
+): Subscription {
+  const release = shares.subscribe(principal);
+  let isOpen = true;
+  let uncounted = 0;
+  const close = (): void => {
+    if (!isOpen) return;
+    isOpen = false;
+    release();
+    subscription.close();
+  };
+  const fail = (error: GrapevineError): void => {
+    if (!isOpen) return;
+    close();
+    sink.fail(error);
+  };
+  const count = (then?: () => void): void => {
+    shares.responseBytes.take(principal, uncounted).then(then, (error: unknown) => fail(toGrapevineError(error)));
+    uncounted = 0;
+  };
+  let delivered = since;
+  /** Whether the feed's token covers events that the sink has not got. */
+  let isHolding = false;
+  const pass = (events: readonly Event[]): boolean => {
+    delivered = events.at(-1)?.token ?? delivered;
+    return sink.deliver(events);
+  };
+  const subscription = subscribe({
+    fail,
+    deliver(events) {
+      const bytes = events.reduce((sum, event) => sum + sizes.getOrInsertComputed(event, sizeOf), 0);
+      uncounted += bytes;
+      if (bytes < largeBytes) {
+        if (uncounted >= stepBytes) count();
+        return pass(events);
+      }
+      isHolding = true;
+      count(() => {
+        if (!isOpen) return;
+        isHolding = false;
+        if (pass(events)) subscription.resume();
+      });
+      return false;
+    },
+  });
+  return {
+    get token() {
+      return isHolding ? delivered : subscription.token;
+    },
+    resume: () => {
+      if (!isHolding) subscription.resume();
+    },
+    close,
+  };
+}
+
+/** Lets the reads of each end user take turns. `ReadQueue` stops counting slow reads, so those of large messages would pile up at a node. */
+export function sourceWithinShares(shares: Shares, source: FeedSource): FeedSource {
+  return {
+    currentToken: () => source.currentToken(),
+    follow: (format, since, signal) => source.follow(format, since, signal),
+    sync(identity, request, signal) {
+      const read = () => source.sync(identity, request, signal);
+      return isEndUser(identity) ? shares.catchUps.run(identity.subject, read) : read();
+    },
+  };
+}

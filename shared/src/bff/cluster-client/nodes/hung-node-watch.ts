@@ -1,0 +1,63 @@
+import type { ChannelRequest } from '../../../node-calls/json-call.ts';
+import { NodeFailure } from '../../../node-calls/node-failure.ts';
+
+/** Milliseconds between two health checks. */
+const checkEveryMs = 1_000;
+/** Timeout of a health check in milliseconds: longer than a busy node needs for the simplest response. */
+const checkTimeoutMs = 2_000;
+
+interface WatchedNode {
+  readonly url: string;
+  request(request: ChannelRequest): Promise<unknown>;
+}
+
+/** A call that is watched until it is disposed. */
+export interface WatchedCall extends Disposable {
+  /** Aborted with a `NodeFailure` if the node hangs, and together with the caller's signal. */
+  readonly signal: AbortSignal;
+}
+
+/**
+ * Detects a hung node during calls that may take long, such as publishes that wait for acks. While they run, the node must respond to
+ * health checks. One check serves all calls, because thousands of workers may wait for jobs.
+ */
+export class HungNodeWatch {
+  readonly #channel: WatchedNode;
+  /** With the times at which they began. */
+  readonly #calls = new Map<AbortController, number>();
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(channel: WatchedNode) {
+    this.#channel = channel;
+  }
+
+  watch(caller: AbortSignal | undefined): WatchedCall {
+    const call = new AbortController();
+    this.#calls.set(call, performance.now());
+    this.#timer ??= setInterval(() => void this.#check(), checkEveryMs);
+    return {
+      signal: caller === undefined ? call.signal : AbortSignal.any([caller, call.signal]),
+      [Symbol.dispose]: () => this.#end(call),
+    };
+  }
+
+  #end(call: AbortController): void {
+    this.#calls.delete(call);
+    if (this.#calls.size > 0) return;
+    clearInterval(this.#timer);
+    this.#timer = undefined;
+  }
+
+  async #check(): Promise<void> {
+    try {
+      // Either way can be slow at a healthy node: short calls wait for a free connection, and a new one waits behind those of many workers.
+      const check = { method: 'GET', path: '/healthz', headers: {}, timeoutMs: checkTimeoutMs } as const;
+      await Promise.any([false, true].map((isLongPoll) => this.#channel.request({ ...check, isLongPoll })));
+    } catch {
+      const failure = new NodeFailure('timeout', `${this.#channel.url} does not respond to health checks`);
+      // A node that is stopping refuses the check, but still finishes short calls.
+      const latestMs = performance.now() - checkEveryMs;
+      for (const [call, startedMs] of this.#calls) if (startedMs <= latestMs) call.abort(failure);
+    }
+  }
+}

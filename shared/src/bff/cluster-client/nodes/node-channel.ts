@@ -1,0 +1,147 @@
+import { LRUCache } from 'lru-cache';
+import type { MemberState } from '../../../contracts/node-api.ts';
+import { streamKeepAliveMs } from '../../../contracts/node-api.ts';
+import { HostWatch } from '../../../http/host-watch.ts';
+import type { MutualTls } from '../../../http/mutual-tls.ts';
+import { connector } from '../../../http-client/connector.ts';
+import { HttpClient } from '../../../http-client/http-client.ts';
+import { StreamedCall, type StreamedResponse } from '../../../http-client/streamed-call.ts';
+import { type ChannelRequest, type ChannelResponse, JsonCall } from '../../../node-calls/json-call.ts';
+import { failureOf, NodeFailure } from '../../../node-calls/node-failure.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import { HungNodeWatch } from './hung-node-watch.ts';
+import { NodeHealth } from './node-health.ts';
+import { RequestCombiner, works } from './request-combiner.ts';
+
+/** Connections for short calls of each method to one node; further calls wait for a free one. With more connections, they would only wait inside the node. */
+const maxConnections = 64;
+/** Connections for workers that wait for jobs, one each: as many as several gateways admit at once. */
+const maxLongPolls = 16_384;
+/** Queues for publishes. Clients choose some of what makes a group; a queue that is dropped still sends what it has. */
+const maxPublishGroups = 64;
+/** Timeout for opening a TCP connection: long enough for a busy process to notice the new connection. Calls have their own timeouts. */
+const connectTimeoutMs = 3_000;
+/** A node that has not begun a stream after this time hangs, and another one is tried. */
+const streamHeadMs = 10_000;
+/** A stream without any data for two and a half keep-alive periods is dead, even if its connection seems open. */
+const streamSilenceMs = streamKeepAliveMs * 2.5;
+/** Milliseconds without a response after which a call checks whether the node's host has vanished, and between further checks. */
+const quietCallMs = 250;
+/** The same for streams, which send no data most of the time. */
+const quietStreamMs = 1_000;
+
+/** The connections to one node, with its state and health. */
+export class NodeChannel {
+  /** The base URL, which identifies the channel. */
+  readonly url: string;
+  readonly health: NodeHealth;
+  /** Detects whether the node's host has vanished. */
+  readonly host: HostWatch;
+  /** Detects whether the node hangs. */
+  readonly hangs: HungNodeWatch = new HungNodeWatch(this);
+  /** Sends the requests of workers that settle jobs and do not wait for the next one. */
+  readonly works: RequestCombiner;
+  /** `undefined` for a seed until a membership contains it. */
+  nodeName: string | undefined;
+  state: MemberState = 'alive';
+  /** Whether the node is far behind, so that its responses would lack many messages. */
+  catchingUp = false;
+  /** Whether the node, by its own last report, reaches no majority of the members. What it stores then has too few copies. */
+  isCutOff = false;
+  /** By group. */
+  readonly #publishes: LRUCache<string, RequestCombiner>;
+  /** By method, so that reads continue while writes wait for the acks of peers that are down. */
+  readonly #calls: Readonly<Record<ChannelRequest['method'], HttpClient>>;
+  /** Long polls and streams have connections of their own, because they would occupy all those of short calls. */
+  readonly #longPolls: HttpClient;
+  readonly #streams: HttpClient;
+
+  /** `tls` is used for https URLs. */
+  constructor(url: string, clock: Clock, tls?: MutualTls) {
+    this.url = url;
+    this.health = new NodeHealth(clock);
+    this.host = new HostWatch(url);
+    const send = (request: ChannelRequest): Promise<ChannelResponse> => this.request(request);
+    this.works = new RequestCombiner(send, clock, works);
+    this.#publishes = new LRUCache({ max: maxPublishGroups, memoMethod: () => new RequestCombiner(send, clock) });
+    const connect = connector({ timeoutMs: connectTimeoutMs, tls });
+    const forCalls = { connect, maxConnections };
+    this.#calls = { GET: new HttpClient(url, forCalls), POST: new HttpClient(url, forCalls) };
+    this.#longPolls = new HttpClient(url, { connect, maxConnections: maxLongPolls });
+    // The node limits the number of streams.
+    this.#streams = new HttpClient(url, { connect, headMs: streamHeadMs, silenceMs: streamSilenceMs });
+  }
+
+  /** Returns the queue for publishes of this group; see `Call`. */
+  publishes(group: string): RequestCombiner {
+    return this.#publishes.memo(group);
+  }
+
+  /** Sends a request. Throws `NodeFailure`, or the reason with which `signal` was aborted. */
+  async request(request: ChannelRequest): Promise<ChannelResponse> {
+    const { method, path, body, timeoutMs, signal } = request;
+    signal?.throwIfAborted();
+    if (this.host.vanished) throw this.#vanished('refused');
+    const client = request.isLongPoll === true ? this.#longPolls : this.#calls[method];
+    const call = new JsonCall(this, client, { method, path, headers: listOf(request.headers), body, upgrade: false });
+    const abort = (): void => call.abort(signal?.reason);
+    const timer = setTimeout(() => {
+      call.abort(new NodeFailure('timeout', `${this.url} did not respond within ${Math.ceil(timeoutMs)} ms`));
+    }, timeoutMs).unref();
+    signal?.addEventListener('abort', abort);
+    const leaveHost = this.#whenVanished(quietCallMs, () =>
+      call.abort(this.#vanished(call.isSent ? 'timeout' : 'refused')),
+    );
+    try {
+      return await call.response;
+    } finally {
+      clearTimeout(timer);
+      leaveHost();
+      signal?.removeEventListener('abort', abort);
+    }
+  }
+
+  /** Opens a stream. Aborting `signal` ends it at any time. Throws like `request`. */
+  async open(path: string, headers: ChannelRequest['headers'], signal: AbortSignal): Promise<StreamedResponse> {
+    signal.throwIfAborted();
+    if (this.host.vanished) throw this.#vanished('timeout');
+    const request = { method: 'GET', path, headers: listOf(headers), body: undefined, upgrade: false };
+    const call = new StreamedCall(this.#streams, request, signal);
+    const leaveHost = this.#whenVanished(quietStreamMs, () => call.destroy(this.#vanished('timeout')));
+    call.once('close', leaveHost);
+    try {
+      return await call.response;
+    } catch (error) {
+      signal.throwIfAborted();
+      throw failureOf(this.url, error, call.isSent);
+    }
+  }
+
+  /** Waits for open calls and closes streams immediately. */
+  async close(): Promise<void> {
+    this.#streams.destroy();
+    await Promise.all([this.#calls.GET.close(), this.#calls.POST.close(), this.#longPolls.close()]);
+    this.host.stop();
+  }
+
+  /** Checks every `everyMs` whether the host has vanished, and then calls `listener`. The returned function stops the checks. */
+  #whenVanished(everyMs: number, listener: () => void): () => void {
+    const check = (): void => {
+      if (this.host.vanished) listener();
+      else this.host.suspect();
+    };
+    const timer = setInterval(check, everyMs).unref();
+    return () => clearInterval(timer);
+  }
+
+  #vanished(kind: NodeFailure['kind']): NodeFailure {
+    return new NodeFailure(kind, `the host of ${this.url} has vanished`);
+  }
+}
+
+/** Returns alternating names and values. */
+function listOf(headers: ChannelRequest['headers']): string[] {
+  const list: string[] = [];
+  for (const name in headers) list.push(name, headers[name] ?? '');
+  return list;
+}

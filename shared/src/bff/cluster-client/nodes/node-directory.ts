@@ -1,0 +1,292 @@
+import { hash } from 'node:crypto';
+import { LRUCache } from 'lru-cache';
+import type { Member, MembersResponse } from '../../../contracts/node-api.ts';
+import type { MutualTls } from '../../../http/mutual-tls.ts';
+import { NotAccepted } from '../../../node-calls/node-failure.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Random } from '../../../ports/random.ts';
+import type { CallOptions } from './call.ts';
+import { NodeChannel } from './node-channel.ts';
+
+/** A call refreshes the membership in the background if it is older than this. */
+const refreshAfterMs = 1_000;
+/** Shortest time between two refreshes after failures. */
+const refreshGapMs = 100;
+/** Members that are used from one response: more than any cluster has. Limits the connections that a faulty response can cause. */
+const maxMembers = 1_024;
+/** A node that is missing in the membership is removed only after it has failed for this long. By then, a restarted node is listed again. */
+const forgetAfterMs = 30_000;
+/** Longest time in milliseconds for which publishes stay with one node: a node that is slower than the others must not get them all. */
+const togetherMs = 100;
+/** Publishes within this time in milliseconds belong together, even if none has been sent yet. */
+const momentMs = 5;
+/** Nodes to try in one refresh. */
+const maxAttempts = 4;
+/** Shortest time in milliseconds between two questions to nodes that get no calls: longer than one can take. */
+const secondOpinionMs = 2_000;
+
+/**
+ * The affinity of publishes with keys, and of the feeds that wait for them. Other nodes then have no callers, and flush
+ * less often. BFFs of earlier releases use the same text.
+ */
+export const publishAffinity = 'keys';
+
+/** What decides among the nodes for a call. */
+export interface Choice extends Pick<CallOptions, 'affinity' | 'group' | 'prefers'> {
+  readonly operation?: string;
+}
+
+export interface DirectoryOptions {
+  readonly seeds: readonly string[];
+  readonly clock: Clock;
+  readonly random: Random;
+  /** Used for https URLs. */
+  readonly tls?: MutualTls | undefined;
+  /** Fetches the membership from one node; throws if that fails. */
+  readonly fetchMembers: (channel: NodeChannel) => Promise<MembersResponse>;
+}
+
+/** All known nodes: at first the seeds, then the members that the seeds report. Also chooses the node for each call. */
+export class NodeDirectory {
+  readonly #options: DirectoryOptions;
+  readonly #seeds: ReadonlySet<string>;
+  readonly #channels = new Map<string, NodeChannel>();
+  #refreshing: Promise<boolean> | undefined;
+  #refreshedAtMs = Number.NEGATIVE_INFINITY;
+  #secondOpinionAtMs = Number.NEGATIVE_INFINITY;
+  #known = false;
+  /** Why the last node did not accept this service; undefined if it did. */
+  refusal: NotAccepted | undefined;
+  #stopped = false;
+  /** The node that got the previous publish. */
+  #publishesTo: NodeChannel | undefined;
+  #chosenMs = Number.NEGATIVE_INFINITY;
+
+  constructor(options: DirectoryOptions) {
+    this.#options = options;
+    this.#seeds = new Set(options.seeds.map((seed) => new URL(seed).origin));
+    for (const url of this.#seeds) this.#channels.set(url, new NodeChannel(url, options.clock, options.tls));
+  }
+
+  /** Waits until the membership is known. Refreshes it in the background if it is old. */
+  async ready(): Promise<void> {
+    if (!this.#known) await this.refresh();
+    else if (this.#ageMs() > refreshAfterMs) void this.refresh();
+  }
+
+  /** Refreshes the membership, or joins a refresh that is already running. Returns whether a node responded. Never throws. */
+  refresh(): Promise<boolean> {
+    this.#refreshing ??= this.#refresh().finally(() => {
+      this.#refreshing = undefined;
+    });
+    return this.#refreshing;
+  }
+
+  /** Must be called after a failed call, because the membership may be outdated. */
+  suspectChange(): void {
+    if (this.#ageMs() > refreshGapMs) void this.refresh();
+  }
+
+  /**
+   * Returns the less loaded of two random nodes that are not in `avoid` ("power of two choices": Mitzenmacher, 2001); `undefined` if all are in
+   * `avoid`. Prefers live nodes that did not fail recently, among these the ones that reach a majority, and then the ones that are not catching
+   * up. If there are none, chooses from the others.
+   *
+   * With `group`, returns the same node as for the previous publish while that one is in progress, so that they share requests and segments. After
+   * `togetherMs`, it is another node's turn.
+   *
+   * With `operation`, prefers among the best nodes those at which it has not failed and is not slow.
+   *
+   * With `prefers`, returns that node if it is one of the best.
+   *
+   * With `affinity`, returns the same node for the same text in every process that knows the same nodes. Each text has its own order of nodes
+   * ("rendezvous hashing": Thaler and Ravishankar, 1998), so that the loss of a node only moves the texts that it served.
+   */
+  choose(avoid: ReadonlySet<string>, { affinity, group, prefers, operation }: Choice = {}): NodeChannel | undefined {
+    const allowed = [...this.#channels.values()].filter(({ url, state }) => !avoid.has(url) && state !== 'left');
+    // `doubtful` usually lasts less than a millisecond, so it must not move a text to another node.
+    const there = allowed.filter(({ host }) => !(affinity === undefined ? host.doubtful : host.away));
+    const alive = there.filter(({ state, health }) => state === 'alive' && health.usable);
+    const connected = alive.some(({ isCutOff }) => !isCutOff) ? alive.filter(({ isCutOff }) => !isCutOff) : alive;
+    const upToDate = connected.filter(({ catchingUp }) => !catchingUp);
+    const best = [upToDate, connected, there].find((some) => some.length > 0) ?? allowed;
+    const suited = operation === undefined ? best : best.filter(({ health }) => health.suits(operation));
+    const candidates = suited.length > 0 ? suited : best;
+    const preferred = prefers === undefined ? undefined : candidates.find(({ url }) => url === prefers);
+    if (preferred !== undefined) return preferred;
+    if (affinity !== undefined) return highestRanked(candidates, affinity);
+    if (group === undefined) return this.#lessLoaded(candidates);
+    const nowMs = this.#options.clock.monotonicMs();
+    const sinceMs = nowMs - this.#chosenMs;
+    const last = sinceMs < togetherMs ? candidates.find((one) => one === this.#publishesTo) : undefined;
+    if (last !== undefined && (sinceMs < momentMs || last.publishes(group).isShared)) return last;
+    this.#chosenMs = nowMs;
+    this.#publishesTo = this.#lessLoaded(candidates);
+    return this.#publishesTo;
+  }
+
+  #lessLoaded(candidates: readonly NodeChannel[]): NodeChannel | undefined {
+    const at = this.#options.random.below(Math.max(1, candidates.length));
+    const apart = candidates.length > 1 ? 1 + this.#options.random.below(candidates.length - 1) : 0;
+    const first = candidates[at];
+    const second = candidates[(at + apart) % candidates.length];
+    if (first === undefined || second === undefined) return undefined;
+    return first.health.load <= second.health.load ? first : second;
+  }
+
+  byName(nodeName: string): NodeChannel | undefined {
+    for (const channel of this.#channels.values()) if (channel.nodeName === nodeName) return channel;
+    return undefined;
+  }
+
+  names(): readonly string[] {
+    return [...this.#channels.values()].flatMap(({ nodeName }) => nodeName ?? []);
+  }
+
+  async stop(): Promise<void> {
+    this.#stopped = true;
+    await Promise.all([...this.#channels.values()].map((channel) => channel.close()));
+  }
+
+  async #refresh(): Promise<boolean> {
+    this.#refreshedAtMs = this.#options.clock.monotonicMs();
+    const asked = new Set<string>();
+    while (asked.size < maxAttempts && !this.#stopped) {
+      const channel = this.choose(asked);
+      if (channel === undefined) break;
+      asked.add(channel.url);
+      try {
+        const report = await this.#verified(await this.#reportOf(channel));
+        this.refusal = undefined;
+        this.#learn(report);
+        void this.#askAvoided(report);
+        return true;
+      } catch (error) {
+        // `fetchMembers` has recorded the failure in the node's health. The next node may respond.
+        this.refusal = error instanceof NotAccepted ? error : undefined;
+      }
+    }
+    this.#widenSearch();
+    return false;
+  }
+
+  /** Fetches the membership from a node, and notes whether that node is cut off. Throws if it does not respond. */
+  async #reportOf(channel: NodeChannel): Promise<MembersResponse> {
+    const report = await this.#options.fetchMembers(channel);
+    channel.isCutOff = !reachesMajority(report);
+    return report;
+  }
+
+  /** Before the report of a node that is cut off takes the calls from other nodes, one of these is asked too. */
+  async #verified(report: MembersResponse): Promise<MembersResponse> {
+    if (reachesMajority(report)) return report;
+    const silent = report.members.filter(isSilent).flatMap(({ name }) => this.byName(name) ?? []);
+    const doubted = silent.filter(({ state }) => state === 'alive');
+    return (await this.#largerSide(report, doubted)) ?? report;
+  }
+
+  /**
+   * Only nodes that get calls are asked for the membership, so one that is avoided is asked from time to time. A node that was cut off may have
+   * returned to the majority. And if `report` is that of a minority, the nodes that it finds silent may be the majority.
+   */
+  async #askAvoided(report: MembersResponse): Promise<void> {
+    const nowMs = this.#options.clock.monotonicMs();
+    if (nowMs < this.#secondOpinionAtMs + secondOpinionMs) return;
+    const isMinority = !reachesMajority(report);
+    const avoided = [...this.#channels.values()].filter((channel) =>
+      isMinority ? isSilent(channel) : channel.isCutOff && channel.state === 'alive',
+    );
+    if (avoided.length === 0) return;
+    this.#secondOpinionAtMs = nowMs;
+    const other = await this.#largerSide(report, avoided);
+    if (other !== undefined) this.#learn(other);
+  }
+
+  /** Returns the report of one of `others`, if it has more live members than `report`. */
+  async #largerSide(report: MembersResponse, others: readonly NodeChannel[]): Promise<MembersResponse | undefined> {
+    const channel = others[this.#options.random.below(Math.max(1, others.length))];
+    const other = channel && (await this.#reportOf(channel).catch(() => undefined));
+    return other !== undefined && countAlive(other) > countAlive(report) ? other : undefined;
+  }
+
+  #learn({ members, forgotten }: MembersResponse): void {
+    if (this.#stopped) return;
+    const named = new Map<string, Member>();
+    for (const member of members.slice(0, maxMembers)) {
+      const url = httpOrigin(member.http);
+      // A renamed node leaves a dead record with the same address.
+      if (url !== undefined && named.get(url)?.state !== 'alive') named.set(url, member);
+    }
+    if (named.size === 0) return;
+    for (const [url, member] of named) {
+      const channel = this.#channels.get(url) ?? this.#open(url);
+      channel.nodeName = member.name;
+      channel.state = member.state;
+      channel.catchingUp = member.catchingUp ?? false;
+    }
+    const dropped = new Set(forgotten.map(({ http }) => httpOrigin(http)));
+    const names = new Set([...named.values()].map(({ name }) => name));
+    for (const [url, channel] of this.#channels) {
+      // The node has another address now, for example because its container was replaced.
+      if (!named.has(url) && channel.nodeName !== undefined && names.has(channel.nodeName))
+        channel.nodeName = undefined;
+      // A node that has just started does not know all members yet, and it may be the only one that responds while others restart.
+      if (named.has(url) || (!dropped.has(url) && channel.health.failingForMs < forgetAfterMs)) continue;
+      this.#channels.delete(url);
+      void channel.close();
+    }
+    this.#known = true;
+  }
+
+  /**
+   * If no node responds, the cluster may have moved to other addresses; then only the configured seeds can find it again. Or a node that had left
+   * has returned, and no other one can report it.
+   */
+  #widenSearch(): void {
+    if (this.#stopped) return;
+    for (const channel of this.#channels.values()) if (channel.state === 'left') channel.state = 'dead';
+    for (const url of this.#seeds) if (!this.#channels.has(url)) this.#open(url);
+  }
+
+  #open(url: string): NodeChannel {
+    const channel = new NodeChannel(url, this.#options.clock, this.#options.tls);
+    this.#channels.set(url, channel);
+    return channel;
+  }
+
+  #ageMs(): number {
+    return this.#options.clock.monotonicMs() - this.#refreshedAtMs;
+  }
+}
+
+function countAlive({ members }: MembersResponse): number {
+  return members.filter(({ state }) => state === 'alive').length;
+}
+
+function isSilent({ state }: Pick<Member, 'state'>): boolean {
+  return state === 'suspect' || state === 'dead';
+}
+
+/** Whether the node that made the report and the members that respond to it are more than half of those that have not left. */
+function reachesMajority(report: MembersResponse): boolean {
+  return countAlive(report) > report.members.filter(isSilent).length;
+}
+
+/** Enough for a few thousand authors who publish at the same time. */
+const ranks = new LRUCache<string, string>({ max: 10_000, memoMethod: (text) => hash('sha256', text) });
+
+/** Ranks nodes by their names, which are the same for every process. Addresses are not: a node can have several. */
+function highestRanked(candidates: readonly NodeChannel[], affinity: string): NodeChannel | undefined {
+  let best: { readonly channel: NodeChannel; readonly rank: string } | undefined;
+  for (const channel of candidates) {
+    const rank = channel.nodeName === undefined ? '' : ranks.memo(`${channel.nodeName}\0${affinity}`);
+    if (best === undefined || rank > best.rank) best = { channel, rank };
+  }
+  return best?.channel;
+}
+
+/** Returns the origin of an http(s) URL; undefined for any other text. */
+function httpOrigin(text: string): string | undefined {
+  const url = URL.parse(text);
+  return url !== null && (url.protocol === 'http:' || url.protocol === 'https:') ? url.origin : undefined;
+}

@@ -1,0 +1,17 @@
+import { definedOnly } from '../../contracts/input/defined-only.ts';
+import { GrapevineError } from '../../errors/grapevine-error.ts';
+
+/** Removes the index of the message from errors of a publish, for APIs that publish only one message. */
+export async function ofOne<Outcome>(publish: Promise<Outcome>): Promise<Outcome> {
+  try {
+    return await publish;
+  } catch (error) {
+    if (!(error instanceof GrapevineError) || !('message' in error.extensions)) throw error;
+    const { message: _index, messages: _indexes, ...extensions } = error.extensions;
+    throw new GrapevineError(error.code, error.message, {
+      ...definedOnly({ retryAfterSeconds: error.retryAfterSeconds }),
+      extensions,
+      cause: error,
+    });
+  }
+}

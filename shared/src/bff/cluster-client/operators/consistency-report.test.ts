@@ -1,0 +1,127 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { GrapevineError } from '../../../errors/grapevine-error.ts';
+import { ada, type ClientUnderTest, startClient } from '../cluster-client.fixture.ts';
+import { type ConsistencyReport, consistencyReport } from './consistency-report.ts';
+
+const draft = { topic: 't', body: 'hello' };
+/** With time for a busy machine. */
+const reportOf = ({ client }: ClientUnderTest, caller = ada) => consistencyReport(client, caller, 60_000);
+const pairsOf = ({ pairs }: ConsistencyReport) => pairs.map(({ a, b, state, by }) => `${a} ${b} ${state} ${by}`);
+
+function node({ cluster }: ClientUnderTest, index: number) {
+  const found = cluster.nodes[index];
+  assert.ok(found !== undefined);
+  return found;
+}
+
+test('replicas with the same messages are equal, including empty ones', async () => {
+  await using under = await startClient();
+  assert.equal((await reportOf(under)).verdict, 'equal');
+  await under.client.publish(ada, { messages: [draft, draft] });
+  const report = await reportOf(under);
+  assert.equal(report.verdict, 'equal');
+  assert.deepEqual(pairsOf(report), ['node-1 node-2 equal 0', 'node-1 node-3 equal 0', 'node-2 node-3 equal 0']);
+  assert.deepEqual(
+    report.nodes.map(({ name, state, reachable, messages }) => [name, state, reachable, messages]),
+    ['node-1', 'node-2', 'node-3'].map((name) => [name, 'alive', true, 2]),
+  );
+  assert.equal(new Set(report.nodes.map(({ root }) => root)).size, 1);
+});
+
+test('a replica that lacks entries is behind, with their number', async () => {
+  await using under = await startClient();
+  await under.client.publish(ada, { messages: [draft] });
+  const cut = node(under, 2);
+  cut.connected = false;
+  cut.state = 'dead';
+  await under.client.requireReachable();
+  await under.client.publish(ada, { messages: [draft, draft, draft] });
+  cut.state = 'alive';
+  const report = await reportOf(under);
+  assert.equal(report.verdict, 'behind');
+  assert.deepEqual(pairsOf(report).slice(1), ['node-1 node-3 ahead 3', 'node-2 node-3 ahead 3']);
+});
+
+test('a replica reports its own catch-up and damage', async () => {
+  await using under = await startClient();
+  const catchUp = { from: 'node-1', entries: 5, of: 9, bytesPerSecond: 100 };
+  node(under, 2).catchUp = catchUp;
+  const { nodes } = await reportOf(under);
+  assert.deepEqual(
+    nodes.map((one) => one.catchUp),
+    [null, null, catchUp],
+  );
+  node(under, 0).quarantined = 2;
+  const { nodes: later } = await reportOf(under);
+  assert.deepEqual(
+    later.map((one) => one.quarantined),
+    [2, 0, 0],
+  );
+  node(under, 0).mendedViews = 3;
+  const { nodes: mended } = await reportOf(under);
+  assert.deepEqual(
+    mended.map((one) => one.mendedViews),
+    [3, 0, 0],
+  );
+  node(under, 2).trouble = 'Its disk is full.';
+  const { nodes: full } = await reportOf(under);
+  assert.deepEqual(
+    full.map((one) => one.trouble),
+    [null, null, 'Its disk is full.'],
+  );
+  node(under, 1).openForks = 1;
+  assert.equal((await reportOf(under)).verdict, 'forked', 'as long as one of them knows of a fork');
+});
+
+test('a replica with another history is forked, at any size', async () => {
+  await using under = await startClient();
+  const { results } = await under.client.publish(ada, { messages: [draft, draft] });
+  node(under, 1).replica.forge(String(results[0]?.origin), 0, 'forged');
+  const cut = node(under, 1);
+  cut.connected = false;
+  const report = await reportOf(under);
+  assert.equal(report.verdict, 'forked');
+  assert.deepEqual(pairsOf(report), ['node-1 node-2 forked 0', 'node-1 node-3 equal 0', 'node-2 node-3 forked 0']);
+});
+
+test('a node that does not respond is unreachable; the others are still compared', async () => {
+  await using under = await startClient();
+  await under.client.publish(ada, { messages: [draft] });
+  await node(under, 0).stop();
+  const report = await reportOf(under);
+  assert.equal(report.verdict, 'unreachable');
+  assert.deepEqual(pairsOf(report), [
+    'node-1 node-2 unreachable 0',
+    'node-1 node-3 unreachable 0',
+    'node-2 node-3 equal 0',
+  ]);
+  assert.deepEqual([report.nodes[0]?.reachable, report.nodes[0]?.root, report.nodes[0]?.messages], [false, null, null]);
+});
+
+test('a fork is shown even when another node cannot be reached', async () => {
+  await using under = await startClient();
+  const { results } = await under.client.publish(ada, { messages: [draft] });
+  node(under, 1).replica.forge(String(results[0]?.origin), 0, 'forged');
+  await node(under, 0).stop();
+  assert.equal((await reportOf(under)).verdict, 'forked');
+});
+
+test('ignores members that have left', async () => {
+  await using under = await startClient();
+  node(under, 2).state = 'left';
+  const report = await reportOf(under);
+  assert.equal(report.verdict, 'equal');
+  assert.deepEqual(
+    report.nodes.map(({ name }) => name),
+    ['node-1', 'node-2'],
+  );
+});
+
+test('a caller without permission gets an error instead of a report', async () => {
+  await using under = await startClient();
+  const reader = { identity: { subject: 'bob', scopes: ['messages:read' as const] } };
+  await assert.rejects(reportOf(under, reader), (error) => {
+    return error instanceof GrapevineError && error.code === 'FORBIDDEN';
+  });
+});

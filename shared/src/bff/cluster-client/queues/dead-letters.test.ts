@@ -1,0 +1,61 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { GrapevineError } from '../../../errors/grapevine-error.ts';
+import { ada } from '../cluster-client.fixture.ts';
+import { redrive } from './dead-letters.ts';
+
+const callOn = (handlers) => (_caller, operation, request) => handlers[operation](request);
+
+test('dead letters that arrive during a redrive are counted correctly', async () => {
+  const jobs = ['a', 'b', 'c'].map((id) => ({ receipt: id, message: { id, key: null, headers: {} } }));
+  const depths = [1, 2];
+  const queues = {
+    inspectGroup: async ({ group }) =>
+      group === 'jobs' ? { topics: ['jobs'] } : { depth: depths.shift(), maxAttempts: 1_000 },
+    lease: async () => ({ jobs }),
+    settle: async () => {},
+  };
+  const result = await redrive({ call: callOn(queues), publish: async () => {} }, ada, 'jobs');
+  assert.deepEqual(result, { redriven: 3, refused: [], remaining: 2 });
+});
+
+test('a letter stays if its group does not read its topic any more', async () => {
+  const jobs = ['old', 'new'].map((id) => ({
+    receipt: id,
+    attempt: 1,
+    message: { id, key: null, headers: { 'grapevine-dead-topic': id } },
+  }));
+  const [published, outcomes] = [[], []];
+  const queues = {
+    inspectGroup: async () => ({ depth: 1, maxAttempts: 1_000, topics: ['new'] }),
+    lease: async () => ({ jobs }),
+    settle: async ({ settlements }) => outcomes.push(...settlements.map(({ outcome }) => outcome)),
+  };
+  const publish = async (_caller, { messages }) => published.push(...messages.map(({ topic }) => topic));
+  const { refused } = await redrive({ call: callOn(queues), publish }, ada, 'jobs');
+  assert.deepEqual([published, outcomes], [['new'], ['retry', 'done']]);
+  assert.match(refused[0].detail, /does not read the topic old/);
+});
+
+test('a letter of an incoming route of the bridge says that it cannot be redriven', async () => {
+  const headers = { 'grapevine-dead-topic': 'shop/orders', 'grapevine-dead-origin': 'outbox 7' };
+  const queues = {
+    inspectGroup: async () => ({ depth: 1, maxAttempts: 1_000, topics: ['bridge/shop'] }),
+    lease: async () => ({ jobs: [{ receipt: 'one', attempt: 1, message: { id: 'one', key: null, headers } }] }),
+    settle: async () => {},
+  };
+  const { refused } = await redrive({ call: callOn(queues), publish: assert.fail }, ada, 'bridge/shop');
+  assert.match(refused[0].detail, /^Dead letters of an incoming route cannot be redriven/);
+});
+
+test('a letter that was often refused can be repeated some seconds later', async () => {
+  const settled = [];
+  const queues = {
+    inspectGroup: async () => ({ depth: 1, maxAttempts: 1_000, topics: ['jobs'] }),
+    lease: async () => ({ jobs: [{ receipt: 'a', attempt: 20, message: { id: 'a', key: null, headers: {} } }] }),
+    settle: async ({ settlements }) => settled.push(...settlements),
+  };
+  const publish = () => Promise.reject(new GrapevineError('FORBIDDEN', 'No.'));
+  await redrive({ call: callOn(queues), publish }, ada, 'jobs');
+  assert.deepEqual(settled, [{ outcome: 'retry', receipt: 'a', reason: 'No.', delayMs: 10_000 }]);
+});

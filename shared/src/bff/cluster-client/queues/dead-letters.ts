@@ -1,0 +1,231 @@
+import { limits } from '../../../contracts/limits.ts';
+import type { DraftInput, Message } from '../../../contracts/messages/message.ts';
+import type { GroupReport, Job, ListPart, SettleRequestInput } from '../../../contracts/queues/queue-api.ts';
+import {
+  deadLetterHeaders,
+  deadLetterTopic,
+  deadOriginHeader,
+  groupHeader,
+  jobAuthorHeader,
+  jobAuthorOf,
+  jobKeyHeader,
+  jobKeyOf,
+  redriveKey,
+} from '../../../contracts/queues/queue-headers.ts';
+import type { ErrorCode } from '../../../errors/catalogue.ts';
+import { GrapevineError } from '../../../errors/grapevine-error.ts';
+import { requireScope } from '../../../identity/identity.ts';
+import { hlcHexMs } from '../../../log/hlc.ts';
+import type { Caller } from '../caller.ts';
+import type { ClusterClient } from '../cluster-client.ts';
+
+/** A message that failed for good. */
+export interface DeadLetter {
+  /** Id of the copy in the dead-letter topic. */
+  readonly id: string;
+  /** The topic of the original. */
+  readonly topic: string;
+  /** Id of the original; null if it is not known. */
+  readonly originalId: string | null;
+  /** Why the last attempt failed. */
+  readonly reason: string;
+  readonly attempts: number;
+  /** When it was given up, in milliseconds since 1970. */
+  readonly failedMs: number;
+  readonly key: string | null;
+  readonly contentType: string;
+  readonly body: string;
+}
+
+export interface DeadLetterList {
+  readonly items: readonly DeadLetter[];
+  /** Pass it as `after` to get the next page; null at the end. */
+  readonly next: string | null;
+}
+
+/** What became of some dead letters. */
+export interface Redrive {
+  /** How many are back in their topics. */
+  readonly redriven: number;
+  /** Those that could not be published, such as messages that do not match the current schema. They stay. */
+  readonly refused: readonly { readonly id: string; readonly code: ErrorCode; readonly detail: string }[];
+  /** How many dead letters are left. */
+  readonly remaining: number;
+}
+
+/** Longest time for which a refused letter lets later ones pass. An operator who has corrected the cause has to wait as long. */
+const maxRefusedMs = 10_000;
+
+type Cluster = Pick<ClusterClient, 'call' | 'messagesByIds' | 'publish'>;
+type Reader = Pick<GroupReport, 'group' | 'topics'>;
+
+/** Returns the dead letters of a group that were not redriven or discarded, oldest first. */
+export async function listDeadLetters(
+  cluster: Cluster,
+  caller: Caller,
+  group: string,
+  part: ListPart,
+): Promise<DeadLetterList> {
+  const { unsettled, next } = await cluster.call(caller, 'inspectGroup', { group: deadLetterTopic(group), ...part });
+  const ids = unsettled.map(({ id }) => id);
+  const messages = ids.length === 0 ? [] : await cluster.messagesByIds(caller, ids);
+  // An erased one has nothing left to show or to redrive.
+  const items = messages.flatMap((message) =>
+    message === undefined || message instanceof Error ? [] : [deadLetterOf(group, message)],
+  );
+  return { items, next };
+}
+
+/**
+ * Publishes the oldest dead letters of a group to their topics once more, for this group only, at most `limits.leasedJobs`. Call it again until
+ * none are left. After an interruption, the same caller publishes none of them twice. Throws `FORBIDDEN` if the caller may not publish or
+ * work on the group and its dead letters, and `NO_GROUP` if it was removed.
+ */
+export async function redrive(cluster: Cluster, caller: Caller, group: string): Promise<Redrive> {
+  requireScope(caller.identity, 'messages:write');
+  const dead = deadLetterTopic(group);
+  const { depth, maxAttempts } = await cluster.call(caller, 'inspectGroup', { group: dead, limit: 1 });
+  if (depth === 0) return { redriven: 0, refused: [], remaining: 0 };
+  const { topics } = await cluster.call(caller, 'inspectGroup', { group, limit: 1 });
+  await allowAllAttempts(cluster, caller, { group: dead, maxAttempts });
+  const { jobs } = await cluster.call(caller, 'lease', { group: dead, count: limits.leasedJobs });
+  if (jobs.length === 0) return { redriven: 0, refused: [], remaining: depth };
+  const refusals = await publishAll(cluster, caller, { group, topics }, jobs);
+  const settlements = jobs.map(({ receipt, attempt }, i): SettleRequestInput['settlements'][number] => {
+    const reason = refusals[i]?.message.slice(0, limits.failureReason);
+    if (reason === undefined) return { outcome: 'done', receipt };
+    return { outcome: 'retry', receipt, reason, delayMs: Math.min(attempt * 1_000, maxRefusedMs) };
+  });
+  await cluster.call(caller, 'settle', { group: dead, settlements });
+  const refused = jobs.flatMap(({ message: { id } }, i) => {
+    const refusal = refusals[i];
+    return refusal === undefined ? [] : [{ id, code: refusal.code, detail: refusal.message }];
+  });
+  const redriven = jobs.length - refused.length;
+  // More may have arrived meanwhile.
+  const { depth: remaining } = await cluster.call(caller, 'inspectGroup', { group: dead, limit: 1 });
+  return { redriven, refused, remaining };
+}
+
+/**
+ * Like `redrive`, for the dead letter with this id. Returns the id of the new job. Throws the errors of `takeDeadLetter`, and those of the
+ * publish, after which the letter stays.
+ */
+export async function redriveOne(cluster: Cluster, caller: Caller, group: string, id: string): Promise<string> {
+  requireScope(caller.identity, 'messages:write');
+  const dead = deadLetterTopic(group);
+  const report = await cluster.call(caller, 'inspectGroup', { group, limit: 1 });
+  const { message, receipt } = await takeDeadLetter(cluster, caller, group, id);
+  const settle = (outcome: 'done' | 'release') =>
+    cluster.call(caller, 'settle', { group: dead, settlements: [{ outcome, receipt }] });
+  const { results } = await publishFor(cluster, caller, report, [draftOf(group, message)]).catch(async (error) => {
+    await settle('release');
+    throw error;
+  });
+  await settle('done');
+  return results[0]?.id ?? '';
+}
+
+/** Takes a dead letter off the list without redriving it. Its message stays in the topic. Throws the errors of `takeDeadLetter`. */
+export async function discardDeadLetter(cluster: Cluster, caller: Caller, group: string, id: string): Promise<void> {
+  const { receipt } = await takeDeadLetter(cluster, caller, group, id);
+  await cluster.call(caller, 'settle', { group: deadLetterTopic(group), settlements: [{ outcome: 'done', receipt }] });
+}
+
+/** Leases a dead letter, so that no other request redrives it meanwhile. Throws `NOT_FOUND` if it is not on the list, and `DEAD_LETTER_IN_USE`. */
+async function takeDeadLetter(cluster: Cluster, caller: Caller, group: string, id: string): Promise<Job> {
+  const dead = deadLetterTopic(group);
+  const { maxAttempts, depth } = await cluster.call(caller, 'inspectGroup', { group: dead, limit: 1 });
+  if (depth > 0) await allowAllAttempts(cluster, caller, { group: dead, maxAttempts });
+  const { job } = await cluster.call(caller, 'leaseDeadLetter', { group: dead, id });
+  if (job !== undefined) return job;
+  throw new GrapevineError(
+    'NOT_FOUND',
+    `The group ${group} has no dead letter ${id}. It may have been redriven or discarded.`,
+  );
+}
+
+/** Letters that are refused a few times would otherwise move to a dead-letter topic of their own. */
+async function allowAllAttempts(
+  cluster: Cluster,
+  caller: Caller,
+  { group, maxAttempts }: Pick<GroupReport, 'group' | 'maxAttempts'>,
+): Promise<void> {
+  if (maxAttempts < limits.attempts) await cluster.call(caller, 'defineGroup', { group, maxAttempts: limits.attempts });
+}
+
+/** Publishes the messages in their order. Returns for each why it was refused, or undefined. */
+async function publishAll(
+  cluster: Cluster,
+  caller: Caller,
+  reader: Reader,
+  jobs: readonly Job[],
+): Promise<readonly (GrapevineError | undefined)[]> {
+  const publish = async (messages: readonly DraftInput[]): Promise<GrapevineError | undefined> => {
+    try {
+      await publishFor(cluster, caller, reader, messages);
+      return undefined;
+    } catch (error) {
+      if (error instanceof GrapevineError) return error;
+      throw error;
+    }
+  };
+  const drafts = jobs.map(({ message }) => draftOf(reader.group, message));
+  // One request for all. If it is refused, one for each shows which messages are the reason.
+  if ((await publish(drafts)) === undefined) return drafts.map(() => undefined);
+  const refusals: (GrapevineError | undefined)[] = [];
+  for (const draft of drafts) refusals.push(await publish([draft]));
+  return refusals;
+}
+
+/** Throws `INVALID_ARGUMENT` for messages that the group would never get. */
+async function publishFor(
+  cluster: Cluster,
+  caller: Caller,
+  { group, topics }: Reader,
+  messages: readonly DraftInput[],
+) {
+  const unread = messages.find(({ topic }) => !topics.includes(topic));
+  if (unread !== undefined) {
+    const detail =
+      unread.headers?.[deadOriginHeader] === undefined
+        ? `The group ${group} does not read the topic ${unread.topic} any more.`
+        : 'Dead letters of an incoming route cannot be redriven. Publish the message yourself, and discard its letter.';
+    throw new GrapevineError('INVALID_ARGUMENT', detail);
+  }
+  return await cluster.publish(caller, { messages }, deadLetterTopic(group));
+}
+
+/** The original without what was added to it when it failed. */
+function draftOf(group: string, letter: Message): DraftInput {
+  const { id, origin: _origin, seq: _seq, hlc: _hlc, author, key, headers, ...content } = letter;
+  const about: readonly string[] = Object.values(deadLetterHeaders);
+  const own = Object.entries(headers).filter(([name]) => !about.includes(name));
+  return {
+    ...content,
+    topic: headers[deadLetterHeaders.topic] ?? group,
+    // Other groups that read the topic have processed the original.
+    headers: {
+      ...Object.fromEntries(own),
+      [jobAuthorHeader]: jobAuthorOf({ author, headers }),
+      [groupHeader]: group,
+      ...(key === null ? {} : { [jobKeyHeader]: key }),
+    },
+    idempotencyKey: redriveKey(id),
+  };
+}
+
+function deadLetterOf(group: string, { id, hlc, key, contentType, body, headers }: Message): DeadLetter {
+  const names = deadLetterHeaders;
+  return {
+    id,
+    topic: headers[names.topic] ?? group,
+    originalId: headers[names.id] ?? null,
+    reason: headers[names.reason] ?? '',
+    attempts: Number(headers[names.attempts] ?? 0) || 0,
+    failedMs: hlcHexMs(hlc),
+    key: jobKeyOf({ key, headers }) ?? null,
+    contentType,
+    body,
+  };
+}

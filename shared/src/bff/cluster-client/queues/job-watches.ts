@@ -1,0 +1,187 @@
+import { hasEnded, type JobStatus, type KnownJobStatus } from '../../../contracts/queues/job-api.ts';
+import { GrapevineError } from '../../../errors/grapevine-error.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Caller } from '../caller.ts';
+import { ReadQueue } from '../feeds/read-queue.ts';
+import { JobFollowers, type JobListener, type OwnerCalls } from './job-followers.ts';
+
+/** Time after which a job is read again although no change was reported, in milliseconds. Owners do not report that it waits for another reason. */
+const rereadMs = 30_000;
+/** The same for a job whose state is not certain yet. */
+const soonMs = 100;
+/** How long a job may take from the node that accepted it to the owner of its group, in milliseconds. It is `unknown` after that. */
+const arrivalMs = 2_000;
+/** How long a single read waits for a certain state, in milliseconds. Owners wait 10 s for a missing result, and the gateway 30 s for the response. */
+const certainMs = 15_000;
+
+/** Requests for states at the same time. After a change of the owner, all clients ask at once, and would otherwise all run into their timeouts. */
+const maxReads = 8;
+
+/** Reads and follows the states of jobs. A client that waits costs no requests to the nodes while its jobs do not change. */
+export class JobWatches {
+  readonly #calls: OwnerCalls;
+  readonly #clock: Clock;
+  readonly #followers: JobFollowers;
+  readonly #reads = new ReadQueue(maxReads);
+
+  /** `subject` is the name of this process. */
+  constructor(calls: OwnerCalls, clock: Clock, subject: string) {
+    this.#calls = calls;
+    this.#clock = clock;
+    this.#followers = new JobFollowers(calls, subject);
+  }
+
+  /**
+   * Returns the status of a job once it has ended, or after `waitMs`. With `seenProgress`, it also returns once the job
+   * has another progress than that; empty text stands for none. Throws `NOT_FOUND` instead of returning the state
+   * `unknown`.
+   */
+  async read(caller: Caller, group: string, id: string, waitMs = 0, seenProgress?: string): Promise<KnownJobStatus> {
+    const statuses = this.watch(caller, group, [id]);
+    const stop = (): void => void statuses.return();
+    const untilMs = this.#clock.monotonicMs() + waitMs;
+    let timer = setTimeout(stop, Math.max(waitMs, certainMs));
+    let last: JobStatus | undefined;
+    try {
+      for await (const status of statuses) {
+        last = status;
+        const leftMs = untilMs - this.#clock.monotonicMs();
+        const hasProgressed = seenProgress !== undefined && (status.progress ?? '') !== seenProgress;
+        if (leftMs <= 0 || hasProgressed) break;
+        clearTimeout(timer);
+        timer = setTimeout(stop, leftMs);
+      }
+    } finally {
+      clearTimeout(timer);
+    }
+    if (last === undefined) {
+      const detail = `The state of the job ${id} is not certain yet.`;
+      throw new GrapevineError('UNAVAILABLE', detail, { retryAfterSeconds: 1, extensions: { group } });
+    }
+    if (last.state !== 'unknown') return { ...last, state: last.state };
+    throw new GrapevineError(
+      'NOT_FOUND',
+      last.reason ?? `The group ${group} has no such job that this caller may see.`,
+    );
+  }
+
+  /**
+   * Yields the status of each job, and then those that change. States that last only briefly can be left out. Ends when all jobs have ended, or
+   * `caller.signal` is aborted. Throws like `ClusterClient.call`.
+   */
+  watch(caller: Caller, group: string, ids: readonly string[]): AsyncGenerator<JobStatus, void, undefined> {
+    const returned = new AbortController();
+    const signal = AbortSignal.any([returned.signal, ...(caller.signal === undefined ? [] : [caller.signal])]);
+    // The gateway's deadline applies only to the begin of a stream.
+    const statuses = this.#watch({ ...caller, signal, deadlineMs: undefined }, group, ids);
+    // A generator would wait for its next item before it returns.
+    const finish = statuses.return.bind(statuses);
+    statuses.return = (value) => {
+      returned.abort();
+      return finish(value);
+    };
+    return statuses;
+  }
+
+  async *#watch(caller: Caller, group: string, ids: readonly string[]): AsyncGenerator<JobStatus, void, undefined> {
+    const { signal } = caller;
+    /** The jobs that have not ended, with what was yielded last. */
+    const open = new Map<string, string | undefined>(ids.map((id) => [id, undefined]));
+    const due = new DueJobs(ids);
+    /** When a job was first missed. A new owner can lack one that its predecessor had. */
+    let missedMs: number | undefined;
+    let unfollow: (() => void) | undefined;
+    try {
+      while (open.size > 0) {
+        await due.any(signal);
+        if (signal?.aborted === true) return;
+        const statuses = await this.#readInTurn(caller, group, () => due.take().filter((id) => open.has(id)));
+        for (const status of statuses) {
+          const nowMs = this.#clock.monotonicMs();
+          if (status.state === 'unknown') missedMs ??= nowMs;
+          const mayArrive = status.state === 'unknown' && nowMs < (missedMs ?? 0) + arrivalMs;
+          if (mayArrive || status.why === 'recording') {
+            due.addSoon(status.id);
+            continue;
+          }
+          const seen = JSON.stringify({ ...status, atMs: undefined });
+          const isNew = open.get(status.id) !== seen;
+          if (hasEnded(status)) open.delete(status.id);
+          else open.set(status.id, seen);
+          if (isNew) yield status;
+        }
+        if (statuses.length > 0 && statuses.every(({ state }) => state !== 'unknown')) missedMs = undefined;
+        // Only a caller that may see a job makes this process follow its group.
+        const seesAny = open.values().some((seen) => seen !== undefined);
+        if (seesAny) unfollow ??= this.#followers.add(caller.identity.subject, group, due);
+      }
+    } catch (error) {
+      if (signal?.aborted !== true) throw error;
+    } finally {
+      unfollow?.();
+      due.stop();
+    }
+  }
+
+  /** `wanted` is called when the request starts, so that it includes the jobs that have changed meanwhile. */
+  #readInTurn(caller: Caller, group: string, wanted: () => string[]): Promise<readonly JobStatus[]> {
+    const read = async (): Promise<readonly JobStatus[]> => {
+      const ids = wanted();
+      return ids.length === 0 ? [] : (await this.#calls.callOwner(caller, 'readJobs', { group, ids })).jobs;
+    };
+    return new Promise((resolve, reject) =>
+      this.#reads.add(caller.identity.subject, () => read().then(resolve, reject)),
+    );
+  }
+}
+
+/** The jobs of one watch that have to be read. */
+class DueJobs implements JobListener {
+  readonly ids: readonly string[];
+  readonly #due: Set<string>;
+  readonly #soon = new Set<string>();
+  readonly #reread = setInterval(() => this.changed(this.ids), rereadMs);
+  #soonTimer: NodeJS.Timeout | undefined;
+  #wake = (): void => undefined;
+
+  constructor(ids: readonly string[]) {
+    this.ids = ids;
+    this.#due = new Set(ids);
+  }
+
+  changed(ids: Iterable<string>): void {
+    for (const id of ids) this.#due.add(id);
+    this.#wake();
+  }
+
+  addSoon(id: string): void {
+    this.#soon.add(id);
+    this.#soonTimer ??= setTimeout(() => {
+      this.#soonTimer = undefined;
+      this.changed(this.#soon);
+      this.#soon.clear();
+    }, soonMs);
+  }
+
+  /** Resolves as soon as there are any, or `signal` is aborted. */
+  async any(signal: AbortSignal | undefined): Promise<void> {
+    if (this.#due.size > 0 || signal?.aborted === true) return;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const wake = (): void => resolve();
+    this.#wake = wake;
+    signal?.addEventListener('abort', wake);
+    await promise;
+    signal?.removeEventListener('abort', wake);
+  }
+
+  take(): string[] {
+    const ids = [...this.#due];
+    this.#due.clear();
+    return ids;
+  }
+
+  stop(): void {
+    clearInterval(this.#reread);
+    clearTimeout(this.#soonTimer);
+  }
+}

@@ -1,0 +1,128 @@
+import assert from 'node:assert/strict';
+import { json } from 'node:stream/consumers';
+import { describe, test } from 'node:test';
+import { setTimeout as delay } from 'node:timers/promises';
+import { until } from '@grapevine/test/fixtures/until.ts';
+import { partialFailureHeader } from '../../../contracts/headers.ts';
+import { errorHeaders } from '../../../contracts/problem.ts';
+import { leaseCallHeader } from '../../../contracts/queues/queue-api.ts';
+import { GrapevineError } from '../../../errors/grapevine-error.ts';
+import { sendProblem } from '../../../http/problem-handler.ts';
+import { ada, clientFor, startScriptedNode } from '../cluster-client.fixture.ts';
+
+test('workers that wait for jobs delay neither each other nor a settlement, and share their checks of the node', async (t) => {
+  const workers = 200;
+  const waiting = [];
+  await using node = await startScriptedNode((request, response) => {
+    if (request.url.endsWith('/lease')) waiting.push(response);
+    else response.end('{"results":["settled"]}');
+  });
+  const client = clientFor([node.url]);
+  t.after(() => client.stop());
+  const leases = Promise.allSettled(
+    Array.from({ length: workers }, () => client.call(ada, 'lease', { group: 'jobs', waitMs: 30_000 })),
+  );
+  await until('all workers wait at the node', () => waiting.length === workers);
+
+  const settlements = [{ outcome: 'done', receipt: `${'0'.repeat(32)}.1.1.1.1` }];
+  assert.deepEqual(await client.call(ada, 'settle', { group: 'jobs', settlements }), { results: ['settled'] });
+
+  const checks = () => node.asked.filter((path) => path === '/healthz').length;
+  await until('the node was checked twice', () => checks() >= 4);
+  for (const response of waiting) response.end('{"jobs":[]}');
+  assert.deepEqual(await leases, Array(workers).fill({ status: 'fulfilled', value: { jobs: [] } }));
+  assert.ok(checks() < workers / 4, `${checks()} checks`);
+});
+
+test('a worker continues at the new owner when the one that it knows has lost its majority', async (t) => {
+  const notOwner = new GrapevineError('NOT_OWNER', 'Another node.', { extensions: { owner: 'node-0' } });
+  const script = [notOwner, undefined, new GrapevineError('NO_QUORUM', 'Cut off.'), undefined];
+  await using node = await startScriptedNode((request, response) => {
+    const error = request.url.endsWith('/lease') ? script.shift() : undefined;
+    if (error === undefined) response.end('{"jobs":[]}');
+    else sendProblem(request, response, error);
+  });
+  const client = clientFor([node.url]);
+  t.after(() => client.stop());
+  for (let i = 0; i < 2; i++) assert.deepEqual(await client.call(ada, 'lease', { group: 'jobs' }), { jobs: [] });
+  assert.deepEqual(script, []);
+});
+
+test('the owner learns which attempt to lease jobs got no response', async (t) => {
+  const [calls, abandoned] = [[], []];
+  await using node = await startScriptedNode(async (request, response) => {
+    if (request.url.endsWith('/abandon')) abandoned.push(...(await json(request)).calls);
+    if (request.url.endsWith('/lease') && calls.push(request.headers[leaseCallHeader]) === 1) response.destroy();
+    else response.end('{"jobs":[]}');
+  });
+  const client = clientFor([node.url]);
+  t.after(() => client.stop());
+  await client.call(ada, 'lease', { group: 'jobs' });
+  await until('the owner has the report', () => abandoned.length > 0);
+  assert.deepEqual([abandoned, new Set(calls).size], [[calls[0]], 2]);
+});
+
+test('after an owner has used up the time of a call, the next call may go to any node', async (t) => {
+  const notOwner = new GrapevineError('NOT_OWNER', 'Another node.', { extensions: { owner: 'node-0' } });
+  let calls = 0;
+  await using node = await startScriptedNode((request, response) => {
+    if (request.url === '/healthz') response.end('{}');
+    else if (++calls === 1) sendProblem(request, response, notOwner);
+  });
+  const client = clientFor([node.url]);
+  t.after(() => client.stop());
+  const lease = () => client.call({ ...ada, deadlineMs: performance.now() + 1_000 }, 'lease', { group: 'jobs' });
+  await assert.rejects(lease(), { message: /from the node node-0/ });
+  await assert.rejects(lease(), ({ message }) => !message.includes('node-0'));
+});
+
+describe('a call waits for a node that pauses for longer than a health check', { concurrency: true }, () => {
+  const settlements = [{ outcome: 'done', receipt: `${'0'.repeat(32)}.1.1.1.1` }];
+  const settle = (client) => client.call(ada, 'settle', { group: 'jobs', settlements });
+  const timesAsked = ({ asked }, action) => asked.filter((path) => path.endsWith(action)).length;
+
+  /** A node that responds after 4 s. The other one names it as the owner. */
+  async function startPaused(t, { hasOther, isHealthy = false }) {
+    const notOwner = new GrapevineError('NOT_OWNER', 'Another node.', { extensions: { owner: 'node-0' } });
+    const other = await startScriptedNode((request, response) => sendProblem(request, response, notOwner));
+    const resumed = delay(4_000);
+    const node = await startScriptedNode(
+      async ({ url }, response) => {
+        if (url !== '/healthz' || !isHealthy) await resumed;
+        response.end('{"results":["settled"]}');
+      },
+      hasOther ? [other.url] : [],
+    );
+    const client = clientFor([node.url], 60_000);
+    t.after(() => Promise.all([client.stop(), node[Symbol.asyncDispose](), other[Symbol.asyncDispose]()]));
+    return { node, client };
+  }
+
+  test('if no other node can take over', async (t) => {
+    const { node, client } = await startPaused(t, { hasOther: false });
+    assert.deepEqual([await settle(client), timesAsked(node, '/settle')], [{ results: ['settled'] }, 1]);
+  });
+
+  test('if it is a replay, which would undo the work that follows it', async (t) => {
+    const { node, client } = await startPaused(t, { hasOther: true });
+    await client.call(ada, 'replayGroup', { group: 'jobs', fromMs: 0 });
+    assert.equal(timesAsked(node, '/replay'), 1);
+  });
+
+  test('if the node is healthy, but slow reads occupy all connections', async (t) => {
+    const { node, client } = await startPaused(t, { hasOther: true, isHealthy: true });
+    const reader = { ...ada, deadlineMs: performance.now() + 5_000 };
+    const reads = Array.from({ length: 200 }, () => client.call(reader, 'inspectGroup', { group: 'jobs', limit: 1 }));
+    await Promise.allSettled([...reads, settle(client)]);
+    assert.equal(timesAsked(node, '/settle'), 1);
+  });
+});
+
+test('an owner that cannot be reached is no reason for a gateway to reject other requests', async (t) => {
+  await using node = await startScriptedNode((_request, response) => response.destroy());
+  const client = clientFor([node.url]);
+  t.after(() => client.stop());
+  const error = await client.call(ada, 'lease', { group: 'jobs' }).catch((thrown) => thrown);
+  assert.ok(error.status >= 500, error.code);
+  assert.deepEqual([error.extensions.group, errorHeaders(error)[partialFailureHeader]], ['jobs', '1']);
+});

@@ -1,0 +1,194 @@
+import { LRUCache } from 'lru-cache';
+import { definedOnly } from '../../../contracts/input/defined-only.ts';
+import type { Operation } from '../../../contracts/operation.ts';
+import { type OperationName, operations, type RequestOf, type ResponseOf } from '../../../contracts/operations.ts';
+import { previousRelease } from '../../../contracts/previous-release.ts';
+import { leaseCallHeader } from '../../../contracts/queues/queue-api.ts';
+import { toHex } from '../../../encoding/bytes.ts';
+import { GrapevineError } from '../../../errors/grapevine-error.ts';
+import { NodeFailure } from '../../../node-calls/node-failure.ts';
+import { pause } from '../../../resilience/pause.ts';
+import type { Caller } from '../caller.ts';
+import type { CallOptions } from '../nodes/call.ts';
+import type { ClusterCalls } from '../nodes/cluster-calls.ts';
+import { LostLeases } from './lost-leases.ts';
+
+/** Groups whose owners are remembered, about 200 bytes each. Others cost one more request. */
+const maxOwners = 10_000;
+/** Time between two attempts to find the new owner after the last one has stopped, in milliseconds. */
+const searchMs = 250;
+/** How long a cancelled request for jobs waits until the owner knows of that, in milliseconds. This process may be about to end. */
+const reportMs = 1_000;
+
+/** The members of requests for a group that decide how they are sent. Only requests for jobs have `count` and `waitMs`. */
+interface GroupRequest {
+  readonly group: string;
+  readonly count?: number | undefined;
+  readonly waitMs?: number | undefined;
+  readonly settlements?: readonly object[];
+}
+
+/**
+ * Calls the owners of work queues. Any node names the owner of a group. While a group changes its owner, calls wait for the new one within
+ * their timeout. Errors are those of `ClusterClient`, and `NO_QUORUM` if the nodes that can be reached may not deliver.
+ */
+export class QueueCalls {
+  readonly #calls: ClusterCalls;
+  /** The names of nodes by group. */
+  readonly #owners = new LRUCache<string, string>({ max: maxOwners });
+  readonly #lost = new LostLeases((caller, group, calls) =>
+    this.#search(caller, 'abandon', { group, calls: [...calls] }),
+  );
+
+  constructor(calls: ClusterCalls) {
+    this.#calls = calls;
+  }
+
+  /** Calls any node that has work queues. */
+  async callAny<Name extends OperationName>(
+    caller: Caller,
+    name: Name,
+    request: RequestOf<Name>,
+  ): Promise<ResponseOf<Name>> {
+    const avoid = new Set<string>();
+    for (;;) {
+      const { node, body } = await this.#calls.call(caller, name, request, { avoid });
+      if (!(body instanceof GrapevineError)) return body;
+      this.#avoid(avoid, node);
+    }
+  }
+
+  /** Calls the owner of the request's group. It takes back the jobs of each attempt whose outcome is unknown. */
+  async callOwner<Name extends OperationName>(
+    caller: Caller,
+    name: Name,
+    request: RequestOf<Name>,
+  ): Promise<ResponseOf<Name>> {
+    const operation: Operation = operations[name];
+    const { group, count = 1, waitMs = 0, settlements = [] } = request as unknown as GroupRequest;
+    let reported: Promise<void> | undefined;
+    const beginAttempt = () => {
+      // Once the worker's id is reported, it gets no jobs.
+      const call = (reported === undefined ? caller.leaseCall : undefined) ?? toHex(this.#calls.random.bytes(8));
+      const failed = (error: unknown): void => {
+        if (mayHaveLeased(error)) reported = this.#lost.report(caller, group, call);
+      };
+      return { headers: { [leaseCallHeader]: call }, failed };
+    };
+    const leases = operation.method === 'POST' && operation.waits === 'forJobs';
+    const hasNewMembers = settlements.some((settlement) => Object.entries(settlement).some(isNewMember));
+    // Results can be too large for a shared request.
+    const workGroup = name === 'work' && count === 1 && waitMs === 0 && !hasNewMembers ? group : undefined;
+    try {
+      return await this.#search(caller, name, request, leases ? { beginAttempt, workGroup } : {});
+    } catch (error) {
+      const mayBeOldOwner = hasNewMembers && error instanceof GrapevineError && refusedBodies.has(error.code);
+      if (!mayBeOldOwner) throw namingGroup(error, group);
+      const plain = settlements.map((one) => Object.fromEntries(Object.entries(one).filter((m) => !isNewMember(m))));
+      return await this.callOwner(caller, name, Object.assign({}, request, { settlements: plain }));
+    } finally {
+      if (reported !== undefined && caller.signal?.aborted === true) {
+        await Promise.race([reported, pause(reportMs, undefined)]);
+      }
+    }
+  }
+
+  /** Follows the nodes' hints to the owner. The search takes a part of the time for which a request waits for jobs. */
+  async #search<Name extends OperationName>(
+    caller: Caller,
+    name: Name,
+    request: RequestOf<Name>,
+    options?: CallOptions,
+  ): Promise<ResponseOf<Name>> {
+    const { clock, requestTimeoutMs } = this.#calls;
+    const { group, waitMs = 0 } = request as unknown as GroupRequest;
+    const waitEndMs = clock.monotonicMs() + waitMs;
+    const deadlineMs = Math.min(waitEndMs + requestTimeoutMs, caller.deadlineMs ?? Number.POSITIVE_INFINITY);
+    /** Nodes whose work queues are off. */
+    const avoid = new Set<string>();
+    let lastAsked: string | undefined;
+    for (;;) {
+      const owner = this.#owners.get(group);
+      const leftMs = Math.max(0, Math.round(waitEndMs - clock.monotonicMs()));
+      const sent = waitMs === 0 ? request : { ...(request as object), waitMs: leftMs };
+      try {
+        const target = { ...options, ...(owner === undefined ? { avoid } : { node: owner }) };
+        const { node, body } = await this.#calls.call({ ...caller, deadlineMs }, name, sent as RequestOf<Name>, target);
+        if (!(body instanceof GrapevineError)) return body;
+        const isOwner = owner !== undefined || !this.#calls.hasOthers(new Set([...avoid, node]));
+        if (isOwner && previousRelease.unknownOperations.has(name)) return {} as ResponseOf<Name>;
+        if (isOwner && previousRelease.missingOperations.has(name)) break;
+        this.#owners.delete(group);
+        this.#avoid(avoid, node);
+      } catch (error) {
+        const next = ownerIn(error);
+        const isGone = owner !== undefined && next === undefined && isUnreachable(error);
+        const isLate = clock.monotonicMs() + searchMs >= deadlineMs || caller.signal?.aborted === true;
+        if (next === undefined && !isGone) throw error;
+        this.#owners.set(group, next);
+        if (isLate) throw next === undefined ? error : stillChanging(group);
+        // The other nodes name the last owner until they notice that it has stopped.
+        if (isGone || next === lastAsked) await pause(searchMs, caller.signal);
+        lastAsked = next ?? owner;
+      }
+    }
+    const detail = `The owner of the group ${group} cannot do this. It needs release 0.3.0 and work queues.`;
+    throw new GrapevineError('UNAVAILABLE', detail, { retryAfterSeconds: 5 });
+  }
+
+  /** Looks for another node than one without work queues. */
+  #avoid(avoid: Set<string>, node: string): void {
+    avoid.add(node);
+    if (!this.#calls.hasOthers(avoid)) throw new GrapevineError('NO_QUORUM', 'None of the nodes has work queues.');
+  }
+}
+
+/** BFFs have checked the settlements, so only a node of the previous release responds with these. */
+const refusedBodies: ReadonlySet<string> = new Set(['INVALID_ARGUMENT', 'PAYLOAD_TOO_LARGE']);
+
+function isNewMember([name, value]: [string, unknown]): boolean {
+  return previousRelease.newSettlementMembers.has(name) && value !== undefined;
+}
+
+/** Errors of the cluster name the group, which also tells gateways that they affect nothing else. */
+function namingGroup(error: unknown, group: string): unknown {
+  if (!(error instanceof GrapevineError) || error.status < 500) return error;
+  const { code, message, retryAfterSeconds, extensions, cause } = error;
+  return new GrapevineError(code, message, {
+    ...definedOnly({ retryAfterSeconds }),
+    extensions: { ...extensions, group },
+    cause,
+  });
+}
+
+/** Whether a node may have leased jobs for an attempt that ended with this error. */
+function mayHaveLeased(error: unknown): boolean {
+  if (error instanceof GrapevineError) return error.status >= 500;
+  return !(error instanceof NodeFailure && error.kind === 'refused');
+}
+
+function stillChanging(group: string): GrapevineError {
+  return new GrapevineError('UNAVAILABLE', `The group ${group} is moving to another node.`, { retryAfterSeconds: 1 });
+}
+
+/** The name of the owner, if another node than the one that was asked owns the group. */
+function ownerIn(error: unknown): string | undefined {
+  if (!(error instanceof GrapevineError) || error.code !== 'NOT_OWNER') return undefined;
+  const { owner } = error.extensions;
+  return typeof owner === 'string' ? owner : undefined;
+}
+
+/** Whether a node may have stopped, been renamed or been cut off, so that another one has its groups. */
+function isUnreachable(error: unknown): boolean {
+  return error instanceof GrapevineError && unreachable.has(error.code);
+}
+
+/** `NOT_FOUND`: no node has this name any more. */
+const unreachable: ReadonlySet<string> = new Set([
+  'UNAVAILABLE',
+  'UPSTREAM_TIMEOUT',
+  'UPSTREAM_FAILED',
+  'NOT_FOUND',
+  'NO_QUORUM',
+  'INTERNAL_AUTH_FAILED',
+]);

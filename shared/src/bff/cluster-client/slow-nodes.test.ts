@@ -1,0 +1,96 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { problemHeaders, problemOf } from '../../contracts/problem.ts';
+import { GrapevineError } from '../../errors/grapevine-error.ts';
+import { ManualClock } from '../../ports/clock.ts';
+import { ada, clientFor, startScriptedNode } from './cluster-client.fixture.ts';
+
+const published = JSON.stringify({
+  results: [
+    {
+      id: '0'.repeat(64),
+      origin: '0'.repeat(32),
+      seq: 0,
+      hlc: '0'.repeat(16),
+      heldBy: 1,
+      duplicate: false,
+      idMayChange: false,
+    },
+  ],
+  token: 'AQAA',
+});
+
+/** Three nodes. A publish takes `writeMs` of its node on the client's clock, and every list of groups fails. `publish` returns the node. */
+async function start(t) {
+  const clock = new ManualClock();
+  const writeMs = [0, 0, 0];
+  let last = -1;
+  const handler = (index) => (request, response) => {
+    if (request.method === 'GET') {
+      const error = new GrapevineError('INTERNAL', 'A fault that a caller can cause.');
+      return void response.writeHead(500, problemHeaders(error)).end(JSON.stringify(problemOf(error)));
+    }
+    last = index;
+    clock.advance(writeMs[index]);
+    response.writeHead(201).end(published);
+  };
+  const nodes = await Promise.all(writeMs.map((_, index) => startScriptedNode(handler(index), [], () => nodes[0].url)));
+  for (const node of nodes) {
+    node.others.push(nodes[1].url, nodes[2].url);
+    t.after(() => node[Symbol.asyncDispose]());
+  }
+  const client = clientFor([nodes[0].url], 10_000, undefined, clock);
+  t.after(() => client.stop());
+  const publish = async () => {
+    await client.publish(ada, { messages: [{ topic: 'news', body: 'x', idempotencyKey: 'k' }] });
+    return last;
+  };
+  const publishTimes = async (count) => {
+    const used = [];
+    while (used.length < count) used.push(await publish());
+    return used;
+  };
+  return { client, clock, nodes, writeMs, publish, publishTimes };
+}
+
+test('publishes leave a slow preferred node, try it rarely, and return when it is quick again', async (t) => {
+  const { clock, writeMs, publish, publishTimes } = await start(t);
+  const preferred = await publish();
+  writeMs[preferred] = 1_500;
+  const used = await publishTimes(6);
+  const next = used.at(-1);
+  assert.notEqual(next, preferred);
+  assert.deepEqual(used, [preferred, preferred, preferred, next, next, next]);
+  clock.advance(30_000);
+  assert.deepEqual(await publishTimes(3), [preferred, next, next]);
+  writeMs[preferred] = 0;
+  clock.advance(59_000);
+  assert.equal(await publish(), next);
+  clock.advance(1_000);
+  assert.deepEqual(await publishTimes(2), [preferred, preferred]);
+});
+
+test('single slow publishes move nothing', async (t) => {
+  const { writeMs, publish } = await start(t);
+  const preferred = await publish();
+  for (const ms of [4_000, 0, 4_000, 0, 4_000, 0]) {
+    writeMs[preferred] = ms;
+    assert.equal(await publish(), preferred);
+  }
+});
+
+test('if all nodes are slow, publishes stay with the preferred one', async (t) => {
+  const { writeMs, publish, publishTimes } = await start(t);
+  const preferred = await publish();
+  writeMs.fill(1_500);
+  await publishTimes(9);
+  assert.deepEqual(new Set(await publishTimes(10)), new Set([preferred]));
+});
+
+test('a read that fails at a healthy node does not move the publishes of others', async (t) => {
+  const { client, nodes, publish } = await start(t);
+  const preferred = await publish();
+  await assert.rejects(client.callAt(ada, `node-${preferred}`, 'listGroups', { limit: 1 }), { code: 'INTERNAL' });
+  assert.ok(nodes[preferred].asked.length > 1);
+  assert.equal(await publish(), preferred);
+});

@@ -1,0 +1,94 @@
+import type { Logger } from 'pino';
+import type { Registry } from 'prom-client';
+import type { Config } from '../config/schema.ts';
+import { watchCertificateExpiry } from '../http/certificate-expiry.ts';
+import { MutualTls } from '../http/mutual-tls.ts';
+import type { IdentityVerifier } from '../identity/identity.ts';
+import { exposeIdentityRefusals } from '../identity/identity-metrics.ts';
+import { type Clock, systemClock } from '../ports/clock.ts';
+import { systemRandom } from '../ports/random.ts';
+import { instanceId } from '../service/instance-id.ts';
+import { openTracing } from '../service/open-tracing.ts';
+import { LimitedPrincipals } from '../shares/limited-principals.ts';
+import { createMetrics } from '../telemetry/metrics.ts';
+import type { Tracing } from '../telemetry/tracing/tracing.ts';
+import { openBffKeys } from './bff-keys.ts';
+import type { ClusterClient } from './cluster-client/cluster-client.ts';
+import { exposeFeeds } from './cluster-client/feeds/feed-metrics.ts';
+import { timeCalls } from './cluster-client/nodes/call-metrics.ts';
+import { Presence } from './presence/presence.ts';
+import { FairClusterClient } from './shares/fair-cluster-client.ts';
+import { Shares } from './shares/shares.ts';
+
+/** What every BFF needs to serve the gateway and to call nodes. Disposal closes it. */
+export interface OpenBff extends AsyncDisposable {
+  readonly clock: Clock;
+  /** Verifies the identities that the gateway signed. */
+  readonly verifier: IdentityVerifier;
+  readonly cluster: ClusterClient;
+  readonly presence: Presence;
+  readonly shares: Shares;
+  readonly registry: Registry;
+  /** Certificates of the service, if gateways have to use TLS. */
+  readonly tls: MutualTls | undefined;
+  /** Receives spans; undefined if tracing is off. */
+  readonly tracing: Tracing | undefined;
+  /** Checks keys and certificates for changes immediately. Never throws. */
+  reload(): Promise<void>;
+}
+
+/**
+ * Opens keys, certificates, metrics, tracing and the connections to the nodes. `section` is the service's part of the configuration. Throws
+ * `CONFIG_INVALID` for files that cannot be used.
+ */
+export async function openBff(
+  name: string,
+  section: 'bffWeb' | 'bffMobile' | 'bffService',
+  config: Config,
+  logger: Logger,
+): Promise<OpenBff> {
+  const { seeds, nodeTls, requestTimeoutMs, maxSubscriptions, tls: tlsFiles } = config[section];
+  const clock = systemClock;
+  await using opened = new AsyncDisposableStack();
+  const keys = opened.use(await openBffKeys(config.secrets, nodeTls, clock, logger));
+  const instance = instanceId(config[section]);
+  const registry = createMetrics(name, instance);
+  const tracing = await openTracing(config.tracing, { name, instance }, logger);
+  opened.defer(() => tracing?.stop());
+  exposeIdentityRefusals(registry, keys.verifier);
+  const tls = tlsFiles === undefined ? undefined : await MutualTls.open({ files: tlsFiles, logger });
+  opened.defer(() => tls?.stop());
+  watchCertificateExpiry(registry, { [`${section}.tls`]: tls, [`${section}.nodeTls`]: keys.tls }, { clock, logger });
+  const shares = new Shares(config.endUsers, new LimitedPrincipals(registry, clock), clock);
+  const cluster = new FairClusterClient({
+    shares,
+    name,
+    seeds,
+    signer: keys.signer,
+    clock,
+    random: systemRandom,
+    tls: keys.tls,
+    requestTimeoutMs,
+    maxSubscriptions,
+    onAttempt: timeCalls(registry),
+    logger,
+  });
+  opened.defer(() => cluster.stop());
+  exposeFeeds(registry, cluster.feeds);
+  const { relays } = cluster;
+  const presence = new Presence({ relays, clock, random: systemRandom, registry, config: config.presence });
+  opened.defer(() => presence.stop());
+  const running = opened.move();
+  return {
+    clock,
+    verifier: keys.verifier,
+    cluster,
+    presence,
+    shares,
+    registry,
+    tls,
+    tracing,
+    reload: async () => void (await Promise.all([keys.reload(), tls?.reload()])),
+    [Symbol.asyncDispose]: () => running.disposeAsync(),
+  };
+}

@@ -1,0 +1,31 @@
+import { z } from 'zod';
+import { isDeeperThan } from '../../contracts/input/json-depth.ts';
+import { requireTopicName } from '../../contracts/messages/topic-name.ts';
+import type { TopicScope } from '../../contracts/scopes.ts';
+import { GrapevineError } from '../../errors/grapevine-error.ts';
+import type { Identity } from '../../identity/identity.ts';
+import { topicAccess } from '../../identity/topic-access.ts';
+
+/** Levels of arrays and objects in a body or state. Decoders of protobuf take about 100 levels, and need two or three for each of these. */
+const maxDepth = 16;
+
+/** Tells the connections or devices of one principal apart. */
+export const sessionSchema = z.string().regex(/^[\w-]{1,64}$/, 'expected 1 to 64 of A-Z a-z 0-9 _ -');
+
+/** Throws `INVALID_TOPIC`, or `FORBIDDEN` unless the caller has one of these scopes for the topic. */
+export function requireTopic(identity: Identity, anyOf: readonly TopicScope[], topic: string): void {
+  requireTopicName(topic);
+  if (anyOf.some((scope) => topicAccess(identity, scope).allows(topic))) return;
+  throw new GrapevineError('FORBIDDEN', `This requires the scope ${anyOf.join(' or ')} for the topic ${topic}.`);
+}
+
+/** Returns the JSON of a body or state. Throws `INVALID_ARGUMENT` and `PAYLOAD_TOO_LARGE`. */
+export function jsonWithin(maxBytes: number, value: unknown, name: string): string {
+  if (isDeeperThan(maxDepth, value)) {
+    throw new GrapevineError('INVALID_ARGUMENT', `${name}: expected at most ${maxDepth} levels of arrays and objects.`);
+  }
+  const text = JSON.stringify(value ?? null);
+  const bytes = Buffer.byteLength(text);
+  if (bytes <= maxBytes) return text;
+  throw new GrapevineError('PAYLOAD_TOO_LARGE', `${name}: expected at most ${maxBytes} bytes of JSON, found ${bytes}.`);
+}

@@ -1,0 +1,110 @@
+/** The schemas of the operation `repair`. */
+import { z } from 'zod';
+import { expected } from '../input/expected.ts';
+import { hashSchema, originSchema } from '../input/identifiers.ts';
+
+const sizeSchema = z.int().min(0);
+
+export const nodeNameSchema = z.string(expected('a node name')).regex(/^[a-z0-9-]{1,63}$/, expected('a node name'));
+
+export const repairRequestSchema = z
+  .strictObject({
+    /** Repairs only this origin's log; all logs if absent. */
+    origin: originSchema.optional(),
+    /** Name of the member to fetch healthy copies from; any member if absent. */
+    from: nodeNameSchema.optional(),
+    /**
+     * Resolves forks between this node and the member with this name. Each forked log is replaced by that member's history, and
+     * this node's own history is saved to a folder. Other logs do not change.
+     */
+    adopt: nodeNameSchema.optional(),
+    /** Reports what the repair would do, without changing anything. */
+    dryRun: z.boolean().default(false),
+  })
+  .refine(({ from, adopt }) => from === undefined || adopt === undefined, {
+    path: ['from'],
+    message: 'expected either from or adopt, found both; adopt already names the member to fetch from',
+  });
+export type RepairRequest = z.infer<typeof repairRequestSchema>;
+export type RepairRequestInput = z.input<typeof repairRequestSchema>;
+
+/** Longest response time in milliseconds: shorter than the timeouts of the gateway and the BFFs. */
+export const repairResponseMs = 8_000;
+/** Damaged ranges that the response lists for each origin. The counts include all of them. */
+export const maxRangesListed = 16;
+
+/**
+ * - `sound`: nothing was damaged.
+ * - `mended`: all damage was repaired.
+ * - `damaged`: some damage remains.
+ * - `unfinished`: no damage remains so far, but not everything has been checked.
+ * - `forked`: another signed history of this log exists. Nothing was changed, because an operator must decide which one stays.
+ * - `adopted`: an operator decided, and the other history has replaced this node's.
+ */
+const repairStateSchema = z.enum(['sound', 'mended', 'damaged', 'forked', 'adopted', 'unfinished']);
+
+/** Entries from `firstSeq` up to, not including, `endSeq`. */
+const damagedRangeSchema = z.object({
+  firstSeq: sizeSchema,
+  endSeq: sizeSchema,
+  /** What is damaged. */
+  damage: z.string(),
+  /** Why the range is not repaired, or what a repair would do after a dry run. */
+  why: z.string(),
+});
+
+/** Where two histories of a log differ. `GET /v1/forks` returns the complete evidence. */
+const repairForkSchema = z.object({
+  /** The first entry that differs. */
+  seq: sizeSchema,
+  /** Its id here, and at `peer`. */
+  own: hashSchema,
+  other: hashSchema,
+  peer: z.string(),
+});
+
+/** Messages that the response lists from a replaced history; the folder contains all of them. */
+export const maxMessagesListed = 16;
+
+/** A replaced history of this node, and the folder that it was saved to. */
+const setAsideSchema = z.object({
+  /** Name of the member whose history replaced it. */
+  peer: z.string(),
+  /** Path within the node's data folder. */
+  folder: z.string(),
+  /** Entries that are missing in the other history: from `firstSeq` up to, not including, `endSeq`. */
+  firstSeq: sizeSchema,
+  endSeq: sizeSchema,
+  /** The first of these entries, without those that retention has erased. */
+  messages: z
+    .array(z.object({ seq: sizeSchema, id: hashSchema, topic: z.string(), author: z.string() }))
+    .max(maxMessagesListed),
+});
+export type SetAsideReport = z.infer<typeof setAsideSchema>;
+
+const originRepairSchema = z.object({
+  origin: originSchema,
+  state: repairStateSchema,
+  size: sizeSchema,
+  /** Entries that have been checked so far, of `size`. */
+  checked: sizeSchema,
+  /** Ranges that were in quarantine or were found damaged, and how many of them are repaired. */
+  damaged: sizeSchema,
+  mended: sizeSchema,
+  /** Damaged tree nodes that were recomputed from the entries, or would be after a dry run. */
+  treeNodes: sizeSchema,
+  /** The first ranges that remain damaged. */
+  left: z.array(damagedRangeSchema).max(maxRangesListed),
+  fork: repairForkSchema.nullable(),
+  setAside: setAsideSchema.nullable(),
+});
+export type OriginRepair = z.infer<typeof originRepairSchema>;
+
+export const repairReportSchema = z.object({
+  node: z.string(),
+  dryRun: z.boolean(),
+  /** Whether everything has been checked. If not, a repair continues in the background; a dry run stops. */
+  complete: z.boolean(),
+  origins: z.array(originRepairSchema),
+});
+export type RepairReport = z.infer<typeof repairReportSchema>;

@@ -1,0 +1,279 @@
+/** The part of the node API for work queues. */
+
+import { z } from 'zod';
+import { isInternalTopic } from '../../log/internal-topics.ts';
+import { boundedList } from '../input/bounded-list.ts';
+import { expected } from '../input/expected.ts';
+import { jsonTextSchema } from '../input/json-text.ts';
+import { limits } from '../limits.ts';
+import { messageSchema } from '../messages/message.ts';
+import { messageFilterSchema } from '../messages/message-filter.ts';
+import { topicNameSchema } from '../messages/topic-name.ts';
+
+const maxCount = Number.MAX_SAFE_INTEGER;
+const count = z.int().min(0).max(maxCount);
+/** Milliseconds since 1970, before the year 10000. Negative ones are before every message. */
+const timeMs = z.int().max(253_402_300_799_999);
+
+/** Topics that workers can read: not those of the nodes. */
+export const readableTopicSchema = topicNameSchema.refine(
+  (name) => !isInternalTopic(name),
+  expected('a name that does not start with .grapevine/'),
+);
+
+/** A group that is not defined reads the topic with its own name. */
+export const groupNameSchema = readableTopicSchema;
+
+export const receiptPattern = /^[0-9a-f]{32}(\.\d{1,15}){4}$/;
+/** Identifies one delivery of a message. Clients send it back as they received it. */
+export const receiptSchema = z
+  .string()
+  .regex(receiptPattern, expected('a receipt exactly as it was received'))
+  .meta({ description: 'origin.seq.epoch.counter.attempt' });
+
+export const leaseRequestSchema = z.strictObject({
+  count: z.int().min(1).max(limits.leasedJobs).default(1),
+  /** How long to wait for the first job. */
+  waitMs: z.int().min(0).max(limits.leaseWaitMs).default(0),
+});
+export type LeaseRequestInput = z.input<typeof leaseRequestSchema>;
+
+/** Has the id of a request for jobs. It is not in the body, because nodes of release 0.2.0 refuse unknown members. */
+export const leaseCallHeader = 'x-grapevine-lease-call';
+export const leaseCallSchema = z.string().regex(/^[0-9a-f]{16}$/, expected('16 hexadecimal digits'));
+
+export const abandonRequestSchema = z.strictObject({ calls: boundedList(leaseCallSchema, 1, limits.inFlight) });
+
+export const jobSchema = z.object({
+  message: messageSchema,
+  receipt: receiptSchema,
+  /** Increases with every delivery of the group. A resource that remembers the highest one can refuse earlier workers. */
+  fencingToken: z.string(),
+  /** The number of this attempt, from 1. */
+  attempt: count,
+  /** Time until the job is delivered to another worker, unless this one extends the lease. */
+  leaseMs: z.number(),
+  /** With which the message was published, if its author chose one. Another message with it can be delivered too, if two nodes accepted it. */
+  idempotencyKey: z.string().optional(),
+  /** Whether the job or its group asks for a result. Others are ignored, and nodes of release 0.2.0 refuse them. */
+  keepsResult: z.literal(true).optional(),
+});
+export type Job = z.infer<typeof jobSchema>;
+export const leaseResponseSchema = z.object({ jobs: z.array(jobSchema) });
+export type LeaseResponse = z.infer<typeof leaseResponseSchema>;
+
+const reason = z.string().max(limits.failureReason).default('');
+
+/** What a worker says about a job. */
+const outcomeSchema = z.discriminatedUnion('outcome', [
+  z.strictObject({
+    outcome: z.literal('done'),
+    receipt: receiptSchema,
+    result: jsonTextSchema(limits.resultBytes).optional(),
+  }),
+  z.strictObject({
+    outcome: z.literal('retry'),
+    receipt: receiptSchema,
+    reason,
+    /** Replaces the usual delay, which grows with each attempt. */
+    delayMs: z.int().min(0).max(limits.retryDelayMs).optional(),
+    /** The job has not failed, so this attempt does not count. */
+    postpone: z.literal(true).optional(),
+  }),
+  /** Further attempts would be useless. */
+  z.strictObject({ outcome: z.literal('reject'), receipt: receiptSchema, reason }),
+  /** The worker has not started the job. Another one gets it immediately, and no attempt is counted. */
+  z.strictObject({ outcome: z.literal('release'), receipt: receiptSchema }),
+]);
+export const settleRequestSchema = z.strictObject({
+  settlements: boundedList(outcomeSchema, 1, limits.leasedJobs),
+});
+export type SettleRequest = z.output<typeof settleRequestSchema>;
+export type SettleRequestInput = z.input<typeof settleRequestSchema>;
+
+/** `late`: the worker no longer had the job, which may be delivered again. */
+export const settleResponseSchema = z.object({ results: z.array(z.enum(['settled', 'late'])) });
+export type SettleResponse = z.infer<typeof settleResponseSchema>;
+
+export const workRequestSchema = leaseRequestSchema.extend(settleRequestSchema.shape);
+export const workResponseSchema = leaseResponseSchema.extend(settleResponseSchema.shape);
+export type WorkResponse = z.infer<typeof workResponseSchema>;
+
+export const extendRequestSchema = z.strictObject({ receipts: boundedList(receiptSchema, 1, limits.leasedJobs) });
+/** For each receipt the remaining time; 0 if the worker no longer has the job. */
+export const extendResponseSchema = z.object({ leaseMs: z.array(z.number()) });
+export type ExtendResponse = z.infer<typeof extendResponseSchema>;
+
+/** Workers get at most `jobs` in any `perMs` milliseconds, all together. */
+export const rateLimitSchema = z.strictObject({
+  jobs: z.int().min(1).max(limits.rateJobs),
+  perMs: z.int().min(1).max(limits.ratePeriodMs),
+});
+export type RateLimit = z.output<typeof rateLimitSchema>;
+
+/** Settings of a group. Those that are left out stay as they are; a new group has the defaults. */
+export const groupSettingsSchema = z.strictObject({
+  /** Default: the topic with the name of the group. Topics, filter and order cannot change once the group has delivered messages. */
+  topics: boundedList(readableTopicSchema, 1, limits.groupTopics).optional(),
+  /** Other messages of the topics are skipped. It belongs to the topics: with `topics` and without it, the group has none. */
+  filter: messageFilterSchema.optional(),
+  /** Whether messages with the same key are delivered in order, one at a time. Default: no. */
+  isOrdered: z.boolean().optional(),
+  /** Whether `~ada~A1`, `~bob~A1` and `A1` are one key, which workers get as `A1`. Implies `isOrdered`. Default: no. */
+  orderAcrossAuthors: z.boolean().optional(),
+  /** After this many failed attempts, a message moves to the dead-letter topic. Default: 5. */
+  maxAttempts: z.int().min(1).max(limits.attempts).optional(),
+  /** Messages that workers can have at the same time. Default: 1,000. */
+  maxInFlight: z.int().min(1).max(limits.inFlight).optional(),
+  /** Every attempt counts. Null: none, which is the default. */
+  rateLimit: rateLimitSchema.nullable().optional(),
+  /** With so many unsettled messages, publishes to its topics fail with `QUEUE_FULL`. Null: no limit, which is the default. */
+  maxDepth: z.int().min(1).max(limits.depth).nullable().optional(),
+  /** Whether the results of all jobs are kept, also of those that do not ask for it. Default: no. */
+  keepResults: z.boolean().optional(),
+  /** Whether messages wait until the group continues. Workers keep what they have. Default: no. */
+  isPaused: z.boolean().optional(),
+  /** A new group skips messages that were published before this time, in milliseconds since 1970. Other groups ignore it. */
+  skipBeforeMs: timeMs.optional(),
+});
+export type GroupSettings = z.output<typeof groupSettingsSchema>;
+
+/** Delivers every message once more that was published since this time. Those that are not settled are delivered anyway. */
+export const replayRequestSchema = z.strictObject({ fromMs: timeMs });
+export type ReplayRequest = z.output<typeof replayRequestSchema>;
+
+/** Why an unsettled message is not delivered now. `atMs` is the time at which that ends, in milliseconds since 1970. */
+export const waitingMessageSchema = z.object({
+  id: z.string(),
+  topic: z.string(),
+  key: z.string().nullable(),
+  /** When it was published, in milliseconds since 1970. */
+  publishedMs: z.number(),
+  /** Failed attempts. */
+  attempts: count,
+  /** Not an enumeration, because a node of the next release may give other reasons. */
+  why: z.string(),
+  atMs: z.number().optional(),
+  /** Why the last attempt failed. */
+  reason: z.string().optional(),
+  /** Id of the earlier message with the same key. */
+  behind: z.string().optional(),
+});
+export type WaitingMessage = z.infer<typeof waitingMessageSchema>;
+
+/** The workers of a group that have the same principal. */
+const workerReportSchema = z.object({
+  principal: z.string(),
+  /** Requests that wait for jobs. */
+  waiting: count,
+  /** Time since the last request; 0 while one waits. */
+  idleMs: z.number(),
+  doneLastMinute: count,
+  failedLastMinute: count,
+});
+export type WorkerReport = z.infer<typeof workerReportSchema>;
+
+/** What the workers of a group have done at its present owner. */
+const groupActivitySchema = z.object({
+  /** Requests that wait for jobs. An idle worker has one. */
+  waitingWorkers: count,
+  /** Time since the last request of a worker; null if the owner has seen none. */
+  idleMs: z.number().nullable(),
+  doneLastMinute: count,
+  /** Those with the newest requests, newest first. */
+  workers: z.array(workerReportSchema),
+});
+export type GroupActivity = z.infer<typeof groupActivitySchema>;
+
+/** The state of a group. */
+export const groupSummarySchema = z.object({
+  group: z.string(),
+  /** The node that delivers its messages; null if none does at present. */
+  owner: z.string().nullable(),
+  topics: z.array(z.string()),
+  filter: messageFilterSchema.optional(),
+  isOrdered: z.boolean(),
+  orderAcrossAuthors: z.boolean().default(false),
+  maxAttempts: count,
+  maxInFlight: count,
+  rateLimit: rateLimitSchema.optional(),
+  maxDepth: count.optional(),
+  keepResults: z.boolean().default(false),
+  isPaused: z.boolean(),
+  /** Messages that are not settled, whatever they wait for. */
+  depth: count,
+  /** When the oldest of them was published, in milliseconds since 1970; null if there is none. */
+  oldestMs: z.number().nullable(),
+  /** Messages that failed and will be tried again. */
+  retrying: count,
+  /** Messages that failed for good and were not redriven or discarded. */
+  deadLetters: count,
+  /** Messages that workers have. Only the owner knows; null if this is another node. */
+  inFlight: count.nullable(),
+  /** Only from the owner, unless it runs release 0.2.0. */
+  activity: groupActivitySchema.optional(),
+});
+export type GroupSummary = z.infer<typeof groupSummarySchema>;
+
+/** Nodes say `isOrdered` and `isPaused`. BFFs get the names of the public APIs. */
+function withPublicNames<Summary extends GroupSummary>({ isOrdered, isPaused, ...others }: Summary) {
+  return { ...others, ordered: isOrdered, paused: isPaused };
+}
+export type Group = ReturnType<typeof withPublicNames<GroupSummary>>;
+
+/** Returns settings with the names that `defineGroup` takes. */
+export function withNodeNames<Settings extends Partial<Record<'ordered' | 'paused', boolean | undefined>>>({
+  ordered,
+  paused,
+  ...others
+}: Settings) {
+  return { ...others, isOrdered: ordered, isPaused: paused };
+}
+
+export const groupListSchema = z.object({
+  groups: z.array(groupSummarySchema.transform(withPublicNames)),
+  /** Pass it as `after` to get the next page; null at the end. */
+  next: z.string().nullable(),
+});
+export type GroupList = z.input<typeof groupListSchema>;
+
+export const groupReportSchema = groupSummarySchema
+  .extend({
+    owner: z.string(),
+    inFlight: count,
+    /** Unsettled messages, in topic order. */
+    unsettled: z.array(waitingMessageSchema),
+    /** Pass it as `after` to get the next page; null at the end. */
+    next: z.string().nullable(),
+  })
+  .transform(withPublicNames);
+export type GroupReport = z.input<typeof groupReportSchema>;
+
+/** Which part of a list to return. */
+export interface ListPart {
+  readonly limit: number;
+  readonly after?: string | undefined;
+}
+
+const origin = z.string().regex(/^[0-9a-f]{32}$/);
+
+/** A node asks a voter about its claims to slots. */
+export const voteRequestSchema = z.strictObject({
+  requestId: count,
+  /** The node that asks, if it is about to stop and hands its groups over. */
+  leaving: z.strictObject({ name: z.string(), boot: count }).optional(),
+  claims: boundedList(z.strictObject({ slot: count, epoch: count, origin, boot: count }), 0, 256),
+});
+/** `vector` is a consistency token. */
+export const voteResponseSchema = z.object({
+  requestId: count,
+  agreed: z.array(count),
+  vector: z.string(),
+  isRecovering: z.boolean(),
+  /** The voters that this one considers unfit to own groups. */
+  doubts: z.array(z.string()),
+  /** Whether the voter follows the rules that release 0.2.0 lacks, such as a filter. */
+  knowsAddedRules: z.boolean().default(false),
+  /** Whether the voter follows `orderAcrossAuthors`, which release 0.3.0 lacks. */
+  knowsOrderAcrossAuthors: z.boolean().default(false),
+});

@@ -1,0 +1,19 @@
+import { z } from 'zod';
+import { limits } from '../limits.ts';
+
+/** The response has the form of `publishBatchResponseSchema`, and is sent once all requests have theirs. */
+export const workBatchSchema = z.strictObject({
+  works: z
+    .array(
+      z.strictObject({
+        /** The worker's identity header. */
+        identity: z.string(),
+        requestId: z.string().optional(),
+        group: z.string(),
+        /** Like the group, it is validated by itself. */
+        request: z.unknown(),
+      }),
+    )
+    .min(1)
+    .max(limits.leasedJobs),
+});
