@@ -3,7 +3,9 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { root } from './runner/test-files.ts';
 import { checkCircles } from './tidy/circles.ts';
+import { checkCommentWidth } from './tidy/comments.ts';
 import { checkDeadFiles, checkFileNames } from './tidy/files.ts';
+import { checkFolderLayers } from './tidy/folder-layers.ts';
 import { checkBrowserCode, checkCores, checkLayering, checkProcessUse } from './tidy/layering.ts';
 import { checkLinks, checkPackageLinks } from './tidy/links.ts';
 import { checkDependencies, checkVersions } from './tidy/packages.ts';
@@ -97,6 +99,25 @@ const rules: readonly {
       'gateway/src/main.ts': "import '@grapevine/shared/used.ts';\nspawn('shared/src/started-main.ts');",
     },
     found: [/^shared\/src\/only-tested\.ts: nothing uses it/],
+  },
+  {
+    name: 'the folders of shared form layers',
+    check: checkFolderLayers,
+    broken: {
+      'shared/src/log/a.ts': "import '../config/b.ts';\nimport '../errors/c.ts';",
+      'shared/src/config/b.ts': "import '../log/a.ts';",
+      'shared/src/errors/c.ts': '',
+      'shared/src/new/d.ts': '',
+      'gateway/src/e.ts': "import '@grapevine/shared/bff/f.ts';",
+      'bff-web/src/g.ts': "import '@grapevine/shared/bff/f.ts';",
+    },
+    found: [/^shared\/src\/log\/a\.ts:1: .* config;/, /^shared\/src\/new\/d\.ts: new is in no layer/, /^gateway\/.* bff;/],
+  },
+  {
+    name: 'comments are as wide as code',
+    check: checkCommentWidth,
+    broken: { 'a.ts': `// ${'x'.repeat(117)}\n  /** ${'x'.repeat(112)} */\nconst text = '${'x'.repeat(120)}';` },
+    found: [/^a\.ts:2: a comment has 121 columns/],
   },
   {
     name: 'no unfinished work, skipped tests or paths of one machine',
